@@ -33,17 +33,15 @@ const (
 type admission struct {
 	leftToOwner *ForwardAuth // Skip this authentication server: the request will be proxied to a cluster member that asks it.
 
-	charged           []string // The request has already been counted against the handshake rate limits of these services.
-	logins            []routeLogin
-	subrequests       *subrequest // This is the list of requests to authentication servers, oldest first.
-	chosen            *Answer     // A balancer has given the request to a route of this member, where it has had to wait.
-	ownerRefused      bool        // The cluster member that holds the session to be resumed has refused our connection.
-	returnFailed      bool        // The request has failed to resume its session, and the metrics have counted the failure.
-	streamLost        bool        // The member that holds the stream to be resumed has no client connection for it.
-	displacedListener bool        // The request opens a Model Context Protocol stream, and we have already tried to close the previous stream.
-	madeRoom          bool        // The request has had its one chance to evict a disconnected session at the connection limit.
-	mayHalfClose      bool        // A FIN in stateAwaitingLogin may be a half-close, after which the client still wants its response.
-	retries           uint8       // This counts how often the HTTP handler has retried the request.
+	charged      []string // The request has already been counted against the handshake rate limits of these services.
+	logins       []routeLogin
+	subrequests  *subrequest // This is the list of requests to authentication servers, oldest first.
+	chosen       *Answer     // A balancer has given the request to a route of this member, where it has had to wait.
+	tried        []string    // tried lists the members to which relaying the request has failed.
+	returns      returnState
+	madeRoom     bool  // The request has had its one chance to evict a disconnected session at the connection limit.
+	mayHalfClose bool  // A FIN in stateAwaitingLogin may be a half-close, after which the client still wants its response.
+	retries      uint8 // This counts how often the HTTP handler has retried the request.
 	// This is when the handshake was first sent to a backend, relative to epoch, or 0 if it has not been. It survives a
 	// binary upgrade.
 	backendAskedAt time.Duration
@@ -60,7 +58,9 @@ type routeLogin struct {
 // end releases what the request holds, and resets a for the next request.
 func (a *admission) end() {
 	a.claim.Release()
-	a.releaseSubrequests()
+	if a.subrequests != nil { // Most requests have none, and save the call.
+		a.releaseSubrequests()
+	}
 	clear(a.logins)
 	*a = admission{logins: a.logins[:0], charged: a.charged[:0]}
 }
@@ -114,7 +114,7 @@ func (x *exchange) admit(req *request) (then outcome, ok bool) {
 	case admitted:
 		if !x.prepareHeaders(req) {
 			x.refused(BadRequest, req.route, req, errTwoUsers)
-			return x.refuse(errTwoUsers), false
+			return x.w.res.refuse(errTwoUsers), false
 		}
 		return answered, true
 	case pending:
@@ -123,9 +123,9 @@ func (x *exchange) admit(req *request) (then outcome, ok bool) {
 		return waits, false
 	case preflight:
 		req.allowReaderHeaders()
-		return x.preflight(), false
+		return x.w.res.preflight(), false
 	}
-	return x.respondToRefusal(req), false
+	return x.w.res.respondToRefusal(req), false
 }
 
 // onLogin implements [loginWaiter]. The callback stores the result and serves the request again from the start, unless
@@ -139,6 +139,17 @@ func (x *exchange) onLogin(route *Route) func(Login) {
 				x.resume()
 			}
 		})
+	}
+}
+
+// waker returns a function that serves the request in stateAwaitingLogin again, unless the connection has ended. The
+// function must run on the connection's loop.
+func (x *exchange) waker() func() {
+	gen := x.gen
+	return func() {
+		if x.gen == gen && x.state == stateAwaitingLogin {
+			x.resume()
+		}
 	}
 }
 

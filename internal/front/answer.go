@@ -19,8 +19,8 @@ const (
 	ended                   // the connection has another owner, or none
 )
 
-// A response is what a handler fills in; exchange.answer sends it. There is one per
-// worker, made anew for each request.
+// A response is one that the gateway generates itself. Its methods prepare it, and [exchange.answer] sends it. Each
+// worker has one, which is reset for each request.
 type response struct {
 	http1.Reply
 	delivery
@@ -135,7 +135,7 @@ func (x *exchange) answer() bool {
 	switch {
 	case unneeded && !r.pipelined:
 		x.setState(stateDone)
-		x.releaseHeld()
+		x.in.release(x.w)
 		x.t.CloseFast()
 	case r.close:
 		x.end()
@@ -148,7 +148,7 @@ func (x *exchange) answer() bool {
 func (x *exchange) settled(route *Route) {
 	x.cancelBackendHandshake()
 	x.admission.end()
-	x.tried, x.requestID = nil, ""
+	x.requestID = ""
 	if route != nil {
 		x.keep = route.KeepAlive
 	}
@@ -162,38 +162,37 @@ func (w *Worker) server(r *Route) []byte {
 	return w.name
 }
 
-// fail answers with the page of an error status.
-func (x *exchange) fail(status int, reason string) outcome {
-	x.w.res.Fail(status, reason)
+// fail prepares the error page for a status.
+func (r *response) fail(status int, reason string) outcome {
+	r.Fail(status, reason)
 	return answered
 }
 
-// deny is fail before any service was asked: nothing is bound, the origin is refused,
-// credentials are wanted.
-func (x *exchange) deny(status int) outcome {
-	x.w.res.by = byNobody
-	return x.fail(status, "")
+// deny prepares the error page for a request that has not reached a service, for example because no route matches or
+// its login has failed.
+func (r *response) deny(status int) outcome {
+	r.by = byNobody
+	return r.fail(status, "")
 }
 
-// nothing answers a request for which nothing is bound, and ends the connection, but not
-// that of an upgrade.
-func (x *exchange) nothing() outcome {
-	x.w.res.close = x.w.res.close || !x.w.res.upgrade
-	x.w.res.private = bytes.Contains(x.w.request.Query, []byte(resume.Param+"=")) // its service may be back soon
-	return x.deny(404)
+// nothing prepares the 404 for a request that matches no route. The connection is closed, unless req is a handshake.
+func (r *response) nothing(req *request) outcome {
+	r.close = r.close || !r.upgrade
+	r.private = bytes.Contains(req.Query, []byte(resume.Param+"=")) // its service may be back soon
+	return r.deny(404)
 }
 
-// refuse answers a request that breaks the protocol, and ends the connection.
-func (x *exchange) refuse(err error) outcome {
+// refuse prepares the error response for a request that violates the protocol. The connection is closed after it.
+func (r *response) refuse(err error) outcome {
 	status := &http1.StatusError{Status: 400}
 	errors.As(err, &status)
-	r := &x.w.res
 	r.by, r.close, r.via, r.cors = byParser, true, httpxe.Plain, nil
 	r.Refuse(status)
 	return answered
 }
 
-func (x *exchange) unavailable() outcome {
-	x.w.res.Add([]byte("Retry-After"), []byte("1"))
-	return x.fail(503, "")
+// unavailable prepares a 503 that asks the client to retry in a second.
+func (r *response) unavailable() outcome {
+	r.Add([]byte("Retry-After"), []byte("1"))
+	return r.fail(503, "")
 }

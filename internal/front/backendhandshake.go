@@ -62,7 +62,7 @@ func (x *exchange) backendResponse(req *request) (a *session.HandshakeResponse, 
 		res.Cookies = append(res.Cookies, req.cookie)
 	}
 	if len(a.Fields) == 0 && len(a.Body) == 0 {
-		x.fail(a.Status, a.Reason)
+		res.fail(a.Status, a.Reason)
 		res.Failure = !a.FromBackend
 		return nil, answered
 	}

@@ -97,11 +97,11 @@ func (x *exchange) balance(req *request) outcome {
 	case a.Action == ActionRelay:
 		return x.relay(req, a)
 	case req.form == formOuter:
-		return x.extend(req, a)
+		return x.w.extended.accept(x, req, a)
 	case kind == ClientDirective:
 		return x.redirectInBand(req, a)
 	}
-	return x.redirect(nameInUpgrade, a)
+	return x.w.res.redirect(nameInUpgrade, a)
 }
 
 // keepChoice saves the balancer's answer if the request has to wait at choice.Local, so that it continues there. It
@@ -141,7 +141,7 @@ func (x *exchange) serveHere(req *request, a *Answer) outcome {
 		return then
 	}
 	if req.form == formOuter {
-		return x.extend(req, a)
+		return x.w.extended.accept(x, req, a)
 	}
 	came := session.Balanced
 	if session.Mover(req.Head) != "" || req.Head.HasToken(redirectHeader, "followed") {
@@ -151,13 +151,26 @@ func (x *exchange) serveHere(req *request, a *Answer) outcome {
 	return x.accept(req, came, a.Location)
 }
 
+// relay admits the client as a session, and hands its connection over to a [relay] to the member that the balancer has
+// chosen.
+func (x *exchange) relay(req *request, a *Answer) outcome {
+	req.purpose = forSession // Unlike a redirect, a relay holds a connection, so the rules for sessions apply.
+	if then, ok := x.admit(req); !ok {
+		return then
+	}
+	if x.w.endsDryRun(req.route, &req.Request) {
+		return ended
+	}
+	return x.w.newRelay().start(x, req, a)
+}
+
 // balancePlain redirects a plain HTTP request at a balancer URI. suffix is appended to the path of the redirect.
 func (x *exchange) balancePlain(req *request, kind ClientKind, suffix []byte) outcome {
 	if then, ok := x.admit(req); !ok {
 		return then
 	}
 	a := x.queryBalancer(req, kind, suffix)
-	then := x.redirect(nameInHTTP, a)
+	then := x.w.res.redirect(nameInHTTP, a)
 	if a.Action == ActionRedirect && req.route.Subpaths != nil && !req.isGetOrHead() {
 		// After a 302, clients would change the method to GET.
 		x.w.res.Status = http.StatusTemporaryRedirect
@@ -186,8 +199,7 @@ var nameOfMember = []byte("Kz-Location")
 
 // redirect prepares a 302 to a.Location, or an error response if no member is available. name is the spelling of the
 // Location header.
-func (x *exchange) redirect(name []byte, a *Answer) outcome {
-	r := &x.w.res
+func (r *response) redirect(name []byte, a *Answer) outcome {
 	switch {
 	case a.Action == ActionRedirect:
 		r.Status = 302
@@ -195,9 +207,9 @@ func (x *exchange) redirect(name []byte, a *Answer) outcome {
 		r.Cookies = append(r.Cookies, a.SetCookie)
 		return answered
 	case a.NoneStatus == 404, a.NoneStatus == 400 && r.upgrade:
-		return x.fail(a.NoneStatus, "")
+		return r.fail(a.NoneStatus, "")
 	}
-	return x.unavailable()
+	return r.unavailable()
 }
 
 // queryBalancer returns the balancer's decision about req, which is valid until the worker's next query. The decision is
@@ -208,7 +220,7 @@ func (x *exchange) queryBalancer(req *request, kind ClientKind, suffix []byte) *
 		return chosen
 	}
 	w.query = Query{
-		Request: req.Head, Client: kind, Secure: x.port.Secure, Suffix: suffix, Path: req.target.Path, Subpath: req.target.Subpath(), Transport: x.t, Avoid: x.tried,
+		Request: req.Head, Client: kind, Secure: x.port.Secure, Suffix: suffix, Path: req.target.Path, Subpath: req.target.Subpath(), Transport: x.t, Avoid: x.admission.tried,
 		Chosen: chosen,
 	}
 	return w.askBalancer(req.route)

@@ -50,7 +50,7 @@ func (x *exchange) content(req *request, limit int) (content []byte, then outcom
 	}
 	if r.ContentLength > int64(limit) {
 		x.refused(BadRequest, nil, req, errContent)
-		return nil, x.refuse(errContent)
+		return nil, x.w.res.refuse(errContent)
 	}
 	b := http1.BodyOf(r)
 	size, at := 0, n
@@ -63,25 +63,25 @@ func (x *exchange) content(req *request, limit int) (content []byte, then outcom
 		}
 		if err != nil {
 			x.refused(BadRequest, nil, req, err)
-			return nil, x.refuse(err)
+			return nil, x.w.res.refuse(err)
 		}
 	}
 	if !b.Done() {
 		if len(p) == n {
 			x.proceed(r)
 		}
-		x.keepBytes(p)
+		x.in.set(p)
 		x.wait, x.state = &await{body: b, seen: len(p), room: limit - size}, stateReadingBody
 		x.t.SetTimeout(contentTimeout)
 		return nil, waits
 	}
-	b, content, x.next = http1.BodyOf(r), p[n:n], int32(n)
+	b, content, x.in.next = http1.BodyOf(r), p[n:n], int32(n)
 	if r.Chunked && req.route != nil && (req.route.NeedsLogin() || req.route.Handshake != nil || len(req.owners) > 0) {
 		content = make([]byte, 0, size)
 	}
 	for !b.Done() {
-		data, m, _ := b.Next(p[x.next:])
-		x.next += int32(m)
+		data, m, _ := b.Next(p[x.in.next:])
+		x.in.next += int32(m)
 		content = append(content, data...)
 	}
 	x.bodyUnread = false
@@ -95,3 +95,6 @@ func (x *exchange) proceed(r *http1.Request) {
 		x.t.Send([]byte("HTTP/1.1 100 Continue\r\n\r\n"))
 	}
 }
+
+// finishBody records that a carrier has read the request body, which ends at offset next of the input being served.
+func (x *exchange) finishBody(next int) { x.in.next, x.bodyUnread = int32(next), false }

@@ -9,12 +9,12 @@ import (
 
 // cookies answers the cookie helper below <accept>/;api/ (protocol.md
 // §1.10).
-func (x *exchange) cookies(req *request) outcome {
+func (h *wseHandler) cookies(c admitter, req *request) outcome {
 	req.form, req.purpose = formPlain, forMessages
-	if then, ok := x.admit(req); !ok {
+	if then, ok := c.admit(req); !ok {
 		return then
 	}
-	w := x.w
+	w := h.w
 	op := cookies.OpOf(req.target.Path)
 	if req.route.NoCookieAPI {
 		op = cookies.Unknown
@@ -43,8 +43,8 @@ func withoutPort(authority []byte) []byte {
 
 // cookiePreflight tells the vendor's Java client where it has arrived and what
 // cookies it has (protocol.md §5.2). A page does not hear of them: some are HttpOnly.
-func (x *exchange) cookiePreflight(req *request) outcome {
-	w := x.w
+func (h *wseHandler) cookiePreflight(req *request) outcome {
+	w := h.w
 	w.url = appendBase(w.url[:0], req)
 	var cookie []byte
 	if !req.route.NoCookieAPI && !cookies.InBrowser(req.Head) {

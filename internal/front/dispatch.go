@@ -10,6 +10,29 @@ import (
 	"github.com/kzfast/kzfast/wsproto/wse"
 )
 
+// An admitter is a connection that can apply the admission rules to its request; see [exchange.admit].
+//
+// A carrier that is a type of its own sees the [exchange] through an interface such as this one. It takes the client's
+// transport, port and admission from the request.
+type admitter interface {
+	admit(req *request) (then outcome, ok bool)
+}
+
+// An upgrader is a connection whose handshake a carrier answers itself. The carrier reports the response with served.
+// Then it calls recycle if another handler has taken over the transport, and otherwise end.
+type upgrader interface {
+	served(d *delivery, status, bytes int, begins bool)
+	recycle()
+	end()
+}
+
+// A streamer is a connection on which a carrier can open a session over plain HTTP, and give it a streaming response.
+type streamer interface {
+	admitter
+	negotiateProtocol(req *request, offered []byte) (*session.HandshakeResponse, outcome)
+	release(req *request, n int, beginsSession bool)
+}
+
 // serve dispatches a routed request: a WebSocket handshake to [exchange.upgrade], a request for an HTTP handler to
 // [exchange.serveSite], and the rest to [exchange.bufferAndDispatch]. Each runs the access checks before a service sees
 // the request.
@@ -18,7 +41,8 @@ func (x *exchange) serve(req *request) outcome {
 		x.notePending(req.Head)
 	}
 	if x.port.FromMembers {
-		return x.serveRelayedReturn(req)
+		r := newReturn(x.w, x, req)
+		return r.serveRelayed()
 	}
 	if isProbe(req.Head) && req.target.Place != resolve.PlaceMalformed {
 		return x.answerProbe(req)
@@ -29,15 +53,15 @@ func (x *exchange) serve(req *request) outcome {
 	case resolve.PlaceMalformed:
 		x.port.Faults.count(t.Fault)
 		x.refused(BadRequest, nil, req, t.Fault)
-		return x.refuse(t.Fault)
+		return x.w.res.refuse(t.Fault)
 	case resolve.PlaceServer:
-		return x.serveServerOptions()
+		return x.w.res.serveServerOptions()
 	case resolve.PlaceACMEChallenge:
-		return x.serveACMEChallenge(t.Path)
+		return x.w.res.serveACMEChallenge(x.port.Routes.Load().Proof(t.Path))
 	case resolve.PlaceWaitProbe:
 		return x.serveWaitProbe(req)
 	case resolve.PlaceMissingSlash:
-		return x.addSlash(req)
+		return x.w.res.addSlash(req)
 	case resolve.PlaceNotUpgraded:
 		return x.notUpgraded(req)
 	case resolve.PlaceNone:
@@ -53,7 +77,7 @@ func (x *exchange) serve(req *request) outcome {
 	switch {
 	case req.target.Unproven:
 		req.close = true
-		return x.forbid()
+		return x.w.res.forbid()
 	case req.target.Place == resolve.PlaceHandshake:
 		return x.upgrade(req)
 	}
@@ -61,16 +85,14 @@ func (x *exchange) serve(req *request) outcome {
 }
 
 // serveACMEChallenge responds to an ACME HTTP-01 challenge (RFC 8555 §8.3). No service's rules apply to it.
-func (x *exchange) serveACMEChallenge(path []byte) outcome {
-	r := &x.w.res
-	r.Status, r.Body, r.by = 200, x.port.Routes.Load().Proof(path), byNobody
+func (r *response) serveACMEChallenge(proof []byte) outcome {
+	r.Status, r.Body, r.by = 200, proof, byNobody
 	r.Add([]byte("Content-Type"), []byte("application/octet-stream"))
 	return answered
 }
 
 // serveServerOptions responds to "OPTIONS *" (RFC 9110 §9.3.7), which members use to check each other's health.
-func (x *exchange) serveServerOptions() outcome {
-	r := &x.w.res
+func (r *response) serveServerOptions() outcome {
 	r.Status, r.by, r.close = 204, byNobody, true
 	return answered
 }
@@ -79,15 +101,15 @@ func (x *exchange) serveServerOptions() outcome {
 // WebSocket handshakes or for HTTP handlers such as the proxy. Uploads of emulated WebSockets are streamed instead.
 func (x *exchange) bufferAndDispatch(req *request) outcome {
 	isUpload := req.target.Place == resolve.PlaceEmulation && req.target.Emulated.Kind == wse.Upstream
-	if to, ok := x.otherLoopOf(req); ok {
+	if to, ok := x.w.otherLoopOf(req); ok {
 		return x.moveTo(to, req.raw)
 	}
 	switch {
 	case req.target.Place == resolve.PlaceBalancer && req.source:
 		return x.balanceEvents(req)
 	case isUpload && req.via != httpxe.Enveloped && req.route.Balancer == nil:
-		return x.upstream(req)
-	case isUpload && x.w.isBeyondLimit(req):
+		return x.w.wse.upstream(x, req)
+	case isUpload && x.w.wse.isBeyondLimit(req):
 		return x.delay(req.raw)
 	}
 	limit := maxContent
@@ -102,7 +124,7 @@ func (x *exchange) bufferAndDispatch(req *request) outcome {
 	if req.via == httpxe.Enveloped {
 		if err := req.unwrapEnvelope(&x.w.envelope); err != nil {
 			x.refused(BadRequest, req.route, req, err)
-			return x.refuse(err)
+			return x.w.res.refuse(err)
 		}
 		if s := x.record; s != nil {
 			s.Method = s.own(req.Method)
@@ -121,14 +143,15 @@ func (x *exchange) dispatch(req *request) outcome {
 	}
 	switch req.target.Place {
 	case resolve.PlaceCookies:
-		return x.cookies(req)
+		return x.w.wse.cookies(x, req)
 	case resolve.PlaceBalancer:
 		req.form, req.purpose = formPlain, forBalancer
 		return x.balancePlain(req, ClientHTTP, nil)
 	case resolve.PlaceEvents:
-		return x.events(req)
+		r := eventRequest{w: x.w, conn: x, req: req}
+		return r.serve()
 	}
-	return x.emulation(req)
+	return x.w.wse.serve(x, req)
 }
 
 // isNewClient reports whether req is the first request of a client that has connected directly to a service's URI,
@@ -145,17 +168,17 @@ func (req *request) isNewClient() bool {
 
 // otherLoopOf returns the event loop that holds the emulated WebSocket or event stream named in req. ok reports whether
 // the connection has to move there.
-func (x *exchange) otherLoopOf(req *request) (loop int, ok bool) {
+func (w *Worker) otherLoopOf(req *request) (loop int, ok bool) {
 	isDataURL := req.target.Emulated.Kind == wse.Upstream || req.target.Emulated.Kind == wse.Downstream
 	switch {
 	case req.target.Place == resolve.PlaceEmulation && isDataURL:
-		loop = x.w.Emulation.LoopOf(&req.target.Emulated.ID)
+		loop = w.Emulation.LoopOf(&req.target.Emulated.ID)
 	case req.target.Place == resolve.PlaceEvents && req.target.Events.Session:
-		loop = x.w.Emulation.LoopOf(&req.target.Events.ID)
+		loop = w.Emulation.LoopOf(&req.target.Events.ID)
 	default:
 		return 0, false
 	}
-	return loop, loop != x.w.Index && x.w.MoveTo != nil && req.route.Balancer == nil
+	return loop, loop != w.Index && w.MoveTo != nil && req.route.Balancer == nil
 }
 
 // moveTo hands the connection and its unserved input p over to another event loop.
@@ -166,7 +189,7 @@ func (x *exchange) moveTo(loop int, p []byte) outcome {
 }
 
 // addSlash redirects a request for /app to the route /app/.
-func (x *exchange) addSlash(req *request) outcome {
+func (r *response) addSlash(req *request) outcome {
 	// A relative URL works even if a proxy in front has stripped a path prefix.
 	to := "./" + url.PathEscape(path.Base(req.target.Nearby.Path)) + "/"
 	if len(req.Query) > 0 {
@@ -176,8 +199,8 @@ func (x *exchange) addSlash(req *request) outcome {
 	if req.isGetOrHead() {
 		status = 301
 	}
-	then := x.deny(status)
-	x.w.res.Add([]byte("Location"), []byte(to))
+	then := r.deny(status)
+	r.Add([]byte("Location"), []byte(to))
 	return then
 }
 

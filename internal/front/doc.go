@@ -22,11 +22,19 @@
 // A request that has to wait, for a login server or a backend's handshake, keeps no call stack. Its bytes stay in the
 // exchange, and it is parsed, resolved and admitted again afterwards. So every step may run twice for one request.
 //
-// A carrier is the code for one protocol that clients speak. Three more are for KAAZING's clients and for browsers:
-// inner*.go has the extended handshake inside a WebSocket, and wse*.go and eventsource.go the requests of emulated WebSockets
-// and event streams. Those sessions belong to package emulation. Each lives on the loop that its ID names, and a
-// connection that arrives elsewhere moves there ([Worker.MoveTo]). HTTP/2 arrives here as one HTTP/1.1 connection for each
-// stream, and TCP and UDP clients pass only the admission ([Worker.AdmitStream]).
+// A carrier is the code for one protocol that clients speak. Those that are not on the common path are types of their
+// own, which see the connection through narrow interfaces:
+//
+//   - [extendedHandler] and [inner] (inner*.go): KAAZING's extended handshake inside a WebSocket.
+//   - [wseHandler] (wse*.go, cookies.go): KAAZING's WebSocket emulation over HTTP.
+//   - [eventRequest] (eventsource.go): event streams.
+//   - [returnAttempt] (return*.go) and [mcpListeners]: clients that resume a session.
+//   - [relay] (relay*.go): clients that are proxied to another member.
+//   - [rendezvous]: reverse tunnels.
+//
+// Emulated WebSockets and event streams belong to package emulation. Each lives on the loop that its ID names, and a
+// connection that arrives elsewhere moves there ([Worker.MoveTo]). HTTP/2 arrives here as one HTTP/1.1 connection for
+// each stream, and TCP and UDP clients pass only the admission ([Worker.AdmitStream]).
 //
 // keep*.go has the snapshots for a binary upgrade, in which the process re-executes. A reload in place needs none.
 //

@@ -97,7 +97,7 @@ func (x *exchange) balanceEvents(req *request) outcome {
 	case ActionRelay:
 		return x.relay(req, a)
 	default:
-		return x.redirect(nameInHTTP, a)
+		return x.w.res.redirect(nameInHTTP, a)
 	}
 }
 
@@ -105,7 +105,7 @@ func (x *exchange) balanceEvents(req *request) outcome {
 // That route's admission rules apply too.
 func (x *exchange) eventsHere(req *request, a *Answer) outcome {
 	if !a.Local.Events {
-		return x.nothing()
+		return x.w.res.nothing(req)
 	}
 	req.carrier, req.balanced = session.EventStream, true
 	if !req.serveAt(a) {
@@ -153,45 +153,61 @@ func EventSourceRefusal(request []byte) []byte {
 	return a.Append(nil)
 }
 
-// events answers the request for an event stream (protocol.md §7).
-func (x *exchange) events(req *request) outcome {
+// An eventRequest is a request for an event stream of package emulation (protocol.md §7). It lives for one call.
+type eventRequest struct {
+	w      *Worker
+	conn   eventConn
+	req    *request
+	stream *emulation.EventStream // This is the stream that the client gets, once it has been found or opened.
+}
+
+// An eventConn is what an [eventRequest] needs of an HTTP connection.
+type eventConn interface {
+	streamer
+	notePending(head *http1.Request)
+}
+
+// serve admits the client, and then opens a new stream or reconnects it to the one in its URL.
+func (e *eventRequest) serve() outcome {
+	w, req := e.w, e.req
 	req.form, req.purpose = formEvents, forSession
 	if req.relayed { // Without keepalives, the relay would take a slow backend for a frozen member, and try another.
-		x.notePending(req.Head)
+		e.conn.notePending(req.Head)
 	}
 	req.Since = lastEventID(req.Head, req.header("Last-Event-ID"))
-	var known *emulation.EventStream
 	if req.target.Events.Session {
-		known = x.w.Emulation.EventStream(&req.target.Events.ID, &req.route.Route)
-		if known != nil {
-			req.owners = x.w.ownersOf(known)
+		e.stream = w.Emulation.EventStream(&req.target.Events.ID, &req.route.Route)
+		if e.stream != nil {
+			req.owners = w.ownersOf(e.stream)
 		}
-		if known != nil || len(req.Since) == 0 { // Otherwise a new session starts at the client's last event ID.
+		if e.stream != nil || len(req.Since) == 0 { // Otherwise a new session starts at the client's last event ID.
 			req.purpose = forResumption
 		}
 	}
-	if then, ok := x.admit(req); !ok {
+	if then, ok := e.conn.admit(req); !ok {
 		return then
 	}
 	switch {
 	case req.purpose == forSession:
-		return x.openEvents(req)
-	case known == nil:
-		return x.fail(404, "")
+		return e.open()
+	case e.stream == nil:
+		return w.res.fail(404, "")
 	}
-	return x.attachEventStream(known, req, nil)
+	e.attach(nil)
+	return ended
 }
 
-// openEvents starts a stream of server-sent events for a client that has passed the access checks.
-func (x *exchange) openEvents(req *request) outcome {
-	agreed, then := x.negotiateProtocol(req, nil)
+// open starts a stream of server-sent events for a client that has passed the access checks.
+func (e *eventRequest) open() outcome {
+	w, req := e.w, e.req
+	agreed, then := e.conn.negotiateProtocol(req, nil)
 	if agreed == nil {
 		return then
 	}
-	w := x.w
 	w.res.Cookies = appendCookies(agreed, w.res.Cookies)
-	s := w.Emulation.NewEventStream(&req.route.Route, x.t.RemoteAddr(), req.source)
-	s.Hold(&x.admission.claim)
+	s := w.Emulation.NewEventStream(&req.route.Route, req.Client.RemoteAddr(), req.source)
+	e.stream = s
+	s.Hold(&req.admission.claim)
 	w.text = w.text[:0]
 	if req.source {
 		w.text = sse.AppendRetry(w.text, emulation.RetryTime())
@@ -204,15 +220,15 @@ func (x *exchange) openEvents(req *request) outcome {
 		w.url = sse.AppendSessionURL(w.url, nil, &s.ID)
 		w.text = sse.AppendLocation(w.text, w.url)
 	}
-	x.attachEventStream(s, req, w.text)
+	e.attach(w.text)
 	s.Open(&req.Request)
 	return ended
 }
 
-// attachEventStream sends the response head and hands the connection over to the event stream s. The bytes in first are sent
-// ahead of any queued events.
-func (x *exchange) attachEventStream(s *emulation.EventStream, req *request, first []byte) outcome {
-	w := x.w
+// attach sends the response head and hands the connection over to the event stream. The bytes in first are sent ahead
+// of any queued events.
+func (e *eventRequest) attach(first []byte) {
+	w, c, req := e.w, e.conn, e.req
 	p := new(req.streamParams())
 	if req.source && p.CacheControl == nil {
 		p.CacheControl = eventsCacheControl
@@ -222,6 +238,5 @@ func (x *exchange) attachEventStream(s *emulation.EventStream, req *request, fir
 	w.res.Cookies = append(w.res.Cookies, req.cookie)
 	w.Out = w.Out[:0]
 	w.render()
-	s.Stream(x.t, p, first, req.route.SecureURL, func(n int) { x.release(req, n, first != nil) })
-	return ended
+	e.stream.Stream(req.Client, p, first, req.route.SecureURL, func(n int) { c.release(req, n, first != nil) })
 }

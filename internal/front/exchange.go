@@ -5,7 +5,6 @@ import (
 	"net/netip"
 	"time"
 
-	"github.com/kzfast/kzfast/internal/emulation"
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/util/buffers"
@@ -28,36 +27,30 @@ type exchange struct {
 	client netip.AddrPort // This caches the result of [exchange.remoteAddr].
 	local  netip.AddrPort // This caches the result of [exchange.localAddr].
 
-	held      *buffers.Buffer // held buffers input that has not been served yet, or is nil. See held.go.
-	heldStart int32           // This is the offset in held of the first unserved byte.
-	progress  http1.Progress  // This is how far an incomplete request head has been parsed.
-	keep      time.Duration   // keep is the last route's http.keepalive.timeout. If it is 0, the port's timeout applies.
+	in       inputBuffer    // in has the input that has not been served yet.
+	progress http1.Progress // This is how far an incomplete request head has been parsed.
+	mark     reuse.Mark     // The pool of exchanges keeps its bookkeeping here. The position avoids padding.
+	keep     time.Duration  // keep is the last route's http.keepalive.timeout. If it is 0, the port's timeout applies.
 
 	respondedAt time.Duration // This is when the last HTTP response ended, relative to epoch, or 0. See [reuseGrace].
-
-	lastSession *emulation.WebSocket // This is the emulated WebSocket of the last request, or nil. See [exchange.timeOutIdle].
 
 	companion *companion // This resource, such as an authenticated backend connection, is reserved for the current client. It may be nil.
 
 	// In stateReady, at most one of these owns the current request. It then gets the events of the connection.
-	visit *visit    // An HTTP handler, such as the proxy or the file server, is serving the request.
-	up    *upload   // The request uploads messages of an emulated WebSocket.
-	poll  *longPoll // The request waits for messages of an emulated WebSocket.
+	visit *visit   // An HTTP handler, such as the proxy or the file server, is serving the request.
+	wse   wseState // The request is an upload or a long poll of an emulated WebSocket.
 
-	// The remaining fields, except mark, describe the current request.
+	// The remaining fields describe the current request.
 	since     time.Time     // since is when the request head was complete.
 	record    *AccessRecord // The record is nil if there is no access log.
 	requestID string        // The ID is empty unless Options.RequestIDHeader is set.
-	next      int32         // next is the offset of the next request in the input being served.
-	mark      reuse.Mark    // The pool of exchanges keeps its bookkeeping here. The position avoids padding.
 	admission admission
 	handshake *backendHandshake // This is nil unless the handshake was forwarded to a backend.
 	pending   *pendingHandshake // This is nil unless the sender of a handshake wants keepalives while it waits.
 	wait      *await            // wait tracks the request body in stateReadingBody.
-	tried     []string          // tried lists the members to which relaying the request has failed.
 }
 
-// An exchangeState says what an exchange is waiting for. A waiting request stays at the front of exchange.held, and is
+// An exchangeState says what an exchange is waiting for. A waiting request stays at the front of exchange.in, and is
 // parsed again when the wait is over.
 type exchangeState uint8
 
@@ -94,6 +87,23 @@ func (w *Worker) Open(t session.Transport, p *Port) session.Handler {
 	return x
 }
 
+// A reopenedConn is a connection that has come back from a [relay]. Data serves its request again, and answer sends the
+// worker's response instead.
+type reopenedConn interface {
+	Data(p []byte)
+	answer() bool
+}
+
+// reopen serves HTTP on t again after a relay has failed. The unanswered request keeps its ID and its keepalives, and
+// the caller may fill in its admission.
+func (w *Worker) reopen(t session.Transport, p *Port, id string, pending *pendingHandshake) (reopenedConn, *admission) {
+	x := w.takeExchange()
+	x.t, x.w, x.port, x.state = t, w, p, stateReady
+	x.requestID, x.pending = id, pending
+	t.SetHandler(x)
+	return x, &x.admission
+}
+
 func (w *Worker) takeExchange() *exchange {
 	x, mark := w.exchanges.Get()
 	x.mark = mark
@@ -107,7 +117,7 @@ const maxIdleExchanges = 1024
 func (x *exchange) recycle() {
 	w := x.w
 	x.setState(stateDone)
-	x.releaseHeld()
+	x.in.release(w)
 	x.cancelBackendHandshake()
 	x.admission.end()
 	if x.companion != nil {
@@ -118,6 +128,23 @@ func (x *exchange) recycle() {
 
 func (x *exchange) reset() { *x = exchange{gen: x.gen + 1} }
 
+// release counts and logs a response of which n bytes have been sent, and recycles x, because a session has taken over
+// the connection to send the rest.
+func (x *exchange) release(req *request, n int, beginsSession bool) {
+	x.served(req.delivery, x.w.res.Status, n, beginsSession)
+	x.recycle()
+}
+
+// generation returns a number that changes when x is recycled, so that a late callback can tell that its connection is
+// gone.
+func (x *exchange) generation() uint32 { return x.gen }
+
+// buffered returns the connection's input buffer, for a carrier that reads a request body itself.
+func (x *exchange) buffered() *inputBuffer { return &x.in }
+
+// emulated returns the connection's state for KAAZING's WebSocket emulation.
+func (x *exchange) emulated() *wseState { return &x.wse }
+
 // Data handles bytes from the client. It passes them to the request in progress, buffers them while that request waits,
 // or parses them as new requests.
 func (x *exchange) Data(p []byte) {
@@ -127,15 +154,15 @@ func (x *exchange) Data(p []byte) {
 	case x.visit != nil:
 		x.visit.data(p)
 		return
-	case x.up != nil:
-		x.continueUpload(p)
+	case x.wse.up != nil:
+		x.wse.up.data(p)
 		return
-	case x.poll != nil, x.state > stateReadingBody:
+	case x.wse.poll != nil, x.state > stateReadingBody:
 		x.parkMore(p)
 		return
 	}
-	if x.held != nil {
-		p = buffers.Append(x.held, p).B[x.heldStart:]
+	if !x.in.isEmpty() {
+		p = buffers.Append(x.in.buf, p).B[x.in.start:]
 	}
 	if x.state == stateReadingBody {
 		if !x.wait.reached(p) {
@@ -164,7 +191,7 @@ func (x *exchange) serveRequests(p []byte) {
 			w.res.begin(delivery{})
 			x.port.Faults.count(err)
 			x.refused(BadRequest, nil, nil, err)
-			x.refuse(err)
+			x.w.res.refuse(err)
 			x.logMalformed(p)
 			x.answer()
 			return
@@ -182,8 +209,8 @@ func (x *exchange) serveRequests(p []byte) {
 			return
 		}
 		x.setState(stateReady)
-		x.lastSession = nil
-		x.next, x.bodyUnread = int32(n), w.req.HasBody()
+		x.wse.session = nil
+		x.in.next, x.bodyUnread = int32(n), w.req.HasBody()
 		x.findClient(&w.req)
 		if w.options.RequestIDHeader != "" {
 			x.assignRequestID(&w.req)
@@ -194,18 +221,18 @@ func (x *exchange) serveRequests(p []byte) {
 		case ended:
 			return
 		case waits:
-			if x.poll != nil {
-				x.park(p[x.next:])
+			if x.wse.poll != nil {
+				x.park(p[x.in.next:])
 			} else if x.state == stateAwaitingLogin || x.state == stateAwaitingBackend {
 				x.park(p)
 			}
 			return
 		}
-		w.res.pipelined = int(x.next) < len(p)
+		w.res.pipelined = int(x.in.next) < len(p)
 		if !x.answer() {
 			return
 		}
-		p = p[x.next:]
+		p = p[x.in.next:]
 		if x.t.Over() {
 			x.park(p)
 			x.block()
@@ -222,7 +249,7 @@ func (x *exchange) awaitRequest() {
 		x.end()
 		return
 	}
-	x.releaseHeld()
+	x.in.release(x.w)
 	x.t.SetTimeout(x.idleTimeout())
 }
 
@@ -250,7 +277,7 @@ func (x *exchange) idleTimeout() time.Duration {
 // end closes the connection once the queued output has been sent.
 func (x *exchange) end() {
 	x.setState(stateDone)
-	x.releaseHeld()
+	x.in.release(x.w)
 	x.t.Close()
 }
 
@@ -277,13 +304,8 @@ func (x *exchange) abandon() {
 	if x.visit != nil {
 		x.abandonVisit(session.ByClient)
 	}
-	if p := x.poll; p != nil {
-		x.poll = nil
-		p.Abort()
-	}
-	if x.up != nil {
-		x.up.Abort(nil)
-		x.endUpload()
+	if x.wse.isActive() {
+		x.wse.abort()
 	}
 }
 
@@ -310,7 +332,7 @@ func (x *exchange) block() {
 func (x *exchange) resume() {
 	x.state = stateReady
 	x.t.Resume()
-	if x.held == nil {
+	if x.in.isEmpty() {
 		x.awaitRequest()
 		return
 	}
@@ -324,13 +346,7 @@ func (x *exchange) Timeout() {
 	case x.visit != nil:
 		x.visit.timeout()
 		return
-	case x.poll != nil:
-		x.poll.Timeout()
-		return
-	case x.up != nil && x.up.IsThrottled():
-		if x.up.Wake() {
-			x.continueUpload(nil)
-		}
+	case x.wse.timeout():
 		return
 	case x.state == stateDelayed:
 		x.resume()
@@ -338,7 +354,7 @@ func (x *exchange) Timeout() {
 	case x.timeOutSubrequest():
 		return
 	}
-	if x.held == nil && x.up == nil {
+	if x.in.isEmpty() && x.wse.up == nil {
 		x.timeOutIdle()
 		return
 	}
@@ -368,7 +384,7 @@ const delayPoll = 100 * time.Millisecond
 // delay buffers the request at the front of p, and serves it again after delayPoll. It is used during a binary upgrade
 // and while the client is over its rate limit.
 func (x *exchange) delay(p []byte) outcome {
-	x.keepBytes(p)
+	x.in.set(p)
 	x.state = stateDelayed
 	x.t.Pause()
 	x.t.SetTimeout(delayPoll)
@@ -388,14 +404,14 @@ func parseHead(x *exchange, p []byte) (n int, err error) {
 // nextRequest continues a keep-alive connection after a response, and serves any pipelined requests. answered is the
 // number of buffered bytes to drop first: the finished request, if it was saved for a retry.
 func (x *exchange) nextRequest(answered int) {
-	if x.held != nil {
-		x.hold(x.heldBytes()[answered:])
+	if !x.in.isEmpty() {
+		x.hold(x.in.bytes()[answered:])
 	}
 	if x.t.Over() {
 		x.block()
 		return
 	}
-	if x.held != nil {
+	if !x.in.isEmpty() {
 		x.t.SetTimeout(x.idleTimeout())
 	}
 	x.resume()

@@ -40,8 +40,8 @@ func fed(t *testing.T, pieces ...[]byte) string {
 		c.data(append([]byte(nil), piece...))
 	}
 	l.settle()
-	if x, ok := c.handler.(*exchange); ok && x.held != nil && len(x.held.B) > MaxEnvelope+w.options.Head.MaxBytes+128<<10 {
-		t.Fatalf("%d bytes kept", len(x.held.B))
+	if x, ok := c.handler.(*exchange); ok && !x.in.isEmpty() && len(x.in.buf.B) > MaxEnvelope+w.options.Head.MaxBytes+128<<10 {
+		t.Fatalf("%d bytes kept", len(x.in.buf.B))
 	}
 	got := c.text()
 	for id := range emulatedSockets(w) {

@@ -98,30 +98,29 @@ func (s *subrequest) refusal() Refusal {
 }
 
 // passRefusal gives the client the response of the authentication server.
-func (x *exchange) passRefusal(s *subrequest) outcome {
-	res := &x.w.res
-	res.Status, res.Body = s.status, s.body
-	res.Fields = slices.DeleteFunc(append(res.Fields, s.fields...), func(f http1.Field) bool {
+func (r *response) passRefusal(s *subrequest) outcome {
+	r.Status, r.Body = s.status, s.body
+	r.Fields = slices.DeleteFunc(append(r.Fields, s.fields...), func(f http1.Field) bool {
 		describesDroppedBody := s.isTruncated && http1.HasPrefix(f.Name, "Content-")
 		return http1.IsOneOf(f.Name, "Content-Length", "Trailer", "Connection", "Date", "Server") || describesDroppedBody
 	})
-	res.Fields, res.cors = overrideFields(res.Fields, res.cors), nil
-	if res.upgrade && s.status/100 == 3 {
+	r.Fields, r.cors = overrideFields(r.Fields, r.cors), nil
+	if r.upgrade && s.status/100 == 3 {
 		// Mark the redirect, or kzfast's clients would take it for a balancer's and send their credentials along.
-		res.Add([]byte(redirectHeader), []byte("login"))
+		r.Add([]byte(redirectHeader), []byte("login"))
 	}
 	return answered
 }
 
 // applySubrequests returns fields with the headers in ForwardAuth.Headers replaced by the values from the
 // authentication servers' responses.
-func (x *exchange) applySubrequests(req *request, fields []http1.Field) []http1.Field {
+func (a *admission) applySubrequests(w *Worker, req *request, fields []http1.Field) []http1.Field {
 	mayBeRelayed := req.route.Balancer != nil
 	if req.purpose == forReturn {
-		_, isLocal := x.w.resumable.Registry().Locate(req.resume.ID)
+		_, isLocal := w.resumable.Registry().Locate(req.resume.ID)
 		mayBeRelayed = !isLocal
 	}
-	for s := x.admission.subrequests; s != nil; s = s.next {
+	for s := a.subrequests; s != nil; s = s.next {
 		for _, name := range s.auth.Headers {
 			// After a relay, the next member asks the server again, and needs the client's own credentials for that.
 			isNeededByMember := mayBeRelayed && headers.IsCredential(name)

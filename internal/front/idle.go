@@ -36,7 +36,7 @@ func CloseIfIdle(h session.Handler) ConnState {
 		return ConnOther
 	case x.visit != nil && x.visit.route.Admin:
 		return ConnOther
-	case x.held != nil || x.visit != nil || x.up != nil || x.poll != nil:
+	case !x.in.isEmpty() || x.visit != nil || x.wse.isActive():
 		return ConnActive
 	case x.state == stateNew:
 		return ConnNew
@@ -59,7 +59,7 @@ const owedRequestPoll = 500 * time.Millisecond
 // still expects a request on it. A request that raced with the close would be lost and fail the session, because
 // clients need not repeat a POST. The session's own timeouts bound the wait.
 func (x *exchange) timeOutIdle() {
-	if s := x.lastSession; s != nil && s.AwaitsRequest() {
+	if x.wse.awaitsRequest() {
 		x.t.SetTimeout(owedRequestPoll)
 		return
 	}

@@ -58,10 +58,21 @@ var (
 	innerEnd = &wsproto.CloseError{Code: wsproto.CodeNormal}
 )
 
-// extend answers the admitted outer request and goes on inside. a is the decision of a
-// balancer, nil for a client that has come to the service itself.
-func (x *exchange) extend(req *request, a *Answer) outcome {
-	w, route, r, cors, early := x.w, req.route, req.Head, req.cors, req.early()
+// An extendedHandler starts KAAZING's extended handshakes on one event loop.
+type extendedHandler struct {
+	w      *Worker
+	phases map[*Route]*phase // These placeholder routes hold the WebSockets until their inner handshake is complete.
+}
+
+func newExtendedHandler(w *Worker) extendedHandler {
+	return extendedHandler{w: w, phases: make(map[*Route]*phase)}
+}
+
+// accept answers an admitted outer handshake, and hands the connection over to an [inner], which awaits the second
+// request. a is the balancer's decision, or nil if the client has connected to the service itself.
+func (h *extendedHandler) accept(c upgrader, req *request, a *Answer) outcome {
+	w, route, r, cors, early := h.w, req.route, req.Head, req.cors, req.early()
+	t, claim := req.Client, &req.admission.claim
 	var params wse.Params
 	params.Parse(r.RawQuery)
 	balancer := a != nil && a.Action != ActionServe
@@ -81,14 +92,14 @@ func (x *exchange) extend(req *request, a *Answer) outcome {
 		w.Out = wsx.AppendRedirect(w.Out, nil)
 		w.Out = wsproto.AppendClose(w.Out, wsproto.CodeNormal, nil)
 	}
-	x.t.Send(w.Out)
-	x.served(&w.res.delivery, 101, 0, !balancer)
+	t.Send(w.Out)
+	c.served(&w.res.delivery, 101, 0, !balancer)
 	if directive == wsx.NoMember {
-		x.end()
+		c.end()
 		return ended
 	}
-	i := &inner{t: x.t, w: w, route: route, outer: outerOf(req, &params)}
-	i.outer.authority, i.outer.secure = bytes.Clone(req.target.Authority), x.port.Secure
+	i := &inner{t: t, w: w, route: route, outer: outerOf(req, &params)}
+	i.outer.authority, i.outer.secure = bytes.Clone(req.target.Authority), req.port.Secure
 	i.outer.isOwnPage = i.outer.page != nil && req.isOwnPage(false)
 	i.outer.authorization = bytes.Clone(route.credentials(r))
 	if route.ForwardAuth != nil {
@@ -101,14 +112,14 @@ func (x *exchange) extend(req *request, a *Answer) outcome {
 	if member {
 		i.target = bytes.Clone(a.Location)
 	}
-	i.ws = websocket.Accept(w.Worker, x.t, w.phase(i), &session.Upgrade{Request: session.Request{Origin: i.outer.page, Target: req.Target, Owners: req.Owners, Fields: req.Fields, ID: req.ID}, Extensions: granted})
-	i.ws.Hold(&x.admission.claim)
+	i.ws = websocket.Accept(w.Worker, t, h.phase(i), &session.Upgrade{Request: session.Request{Origin: i.outer.page, Target: req.Target, Owners: req.Owners, Fields: req.Fields, ID: req.ID}, Extensions: granted})
+	i.ws.Hold(claim)
 	i.ws.Connection().SetHandler(innerConn{i})
 	i.arm()
 	if len(early) > 0 {
 		i.ws.HandlerFor(innerConn{i}).Data(early)
 	}
-	x.recycle() // early may stand in a buffer of x
+	c.recycle() // This comes last, because early may point into the connection's buffer.
 	return ended
 }
 
@@ -120,19 +131,28 @@ type phase struct {
 	next  *inner // whose WebSocket begins
 }
 
-func (w *Worker) phase(i *inner) *session.Route {
-	p := w.phases[i.route]
+// phase returns the placeholder route on which the WebSocket of i has to be opened next.
+func (h *extendedHandler) phase(i *inner) *session.Route {
+	p := h.phases[i.route]
 	if p == nil {
 		p = &phase{route: i.route}
 		p.Service = p
 		p.Options = session.Options{Limits: wsproto.Limits{MaxMessage: wsx.MaxRequest}, Inactivity: i.route.Options.Inactivity}
-		if w.dry == nil {
+		if h.w.dry == nil {
 			p.Options.Clients, p.Options.Limited = i.route.Options.Clients, i.route.Options.Limited
 		}
-		w.phases[i.route] = p
+		h.phases[i.route] = p
 	}
 	p.next = i
 	return &p.Route
+}
+
+// dropPhases forgets the placeholder routes, which belong to the configuration before a reload.
+func (h *extendedHandler) dropPhases() {
+	for _, p := range h.phases {
+		session.DropTally(h.w.Worker, &p.Route, session.WebSockets)
+	}
+	clear(h.phases)
 }
 
 // Open implements [session.Service].

@@ -65,10 +65,10 @@ func Unanswered(h session.Handler) (t session.Transport, read []byte, ok bool) {
 	case *exchange:
 		isRetryable := h.visit != nil && h.visit.retryLen != 0 && h.visit.status == 0
 		isCommitted := h.visit != nil && !isRetryable
-		if h.state == stateDone || h.up != nil || h.poll != nil || isCommitted {
+		if h.state == stateDone || h.wse.isActive() || isCommitted {
 			return nil, nil, false
 		}
-		return h.t, slices.Clone(h.heldBytes()), true
+		return h.t, slices.Clone(h.in.bytes()), true
 	case *relayEnd:
 		if y := h.r; h == &y.near && y.awaitsMember() {
 			return h.t, slices.Clone(y.sent), true

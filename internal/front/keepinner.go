@@ -58,7 +58,7 @@ func (k *KeptInner) goOn(w *Worker, about *session.Kept, ws *websocket.KeptWebSo
 	if len(k.Held) > 0 {
 		i.held = buffers.Clone(k.Held)
 	}
-	ws.Continue(w.Worker, about, w.phase(i), &innerPassage{p, i})
+	ws.Continue(w.Worker, about, w.extended.phase(i), &innerPassage{p, i})
 	if i.asks && i.ws != nil {
 		w.Loop.Post(i.again)
 	}

@@ -21,7 +21,7 @@ func (x *exchange) snapshotRequest(d *delivery, p session.Passage) (k session.Ke
 		Via: uint8(d.via), Legacy: d.legacy, Upgrade: d.upgrade, Close: d.close, Head: d.isHead, Carrier: d.carrier, CORS: linesOf(d.cors),
 		Renewed: linesOf(d.renewed.cookies()), Took: time.Since(x.since),
 	}
-	k.Held = slices.Clone(x.heldBytes())
+	k.Held = slices.Clone(x.in.bytes())
 	if r := x.record; r != nil {
 		k.Recorded, k.Method, k.Path, k.Agent, k.User = true, string(r.Method), string(r.Path), string(r.Agent), r.User
 		k.Access = r.access()
@@ -35,15 +35,15 @@ func (x *exchange) snapshotRequest(d *delivery, p session.Passage) (k session.Ke
 func (w *Worker) restoreEmulated(k *emulation.KeptEmulated, about *session.Kept, r *Route, p Passage) {
 	k.Restore(w.Emulation, about, &r.Route, p, func(s *emulation.WebSocket) {
 		if k.Poll != nil {
-			w.restorePending(&k.Poll.Request, r, p, func(req pendingRequest) {
-				req.x.poll, req.x.lastSession = &longPoll{pendingRequest: req}, s
-				req.x.poll.Restore(s, req.x.poll, k.Poll)
+			w.restorePending(&k.Poll.Request, r, p, func(x *exchange, d delivery) {
+				x.wse.poll, x.wse.session = x.newLongPoll(d), s
+				x.wse.poll.Restore(s, x.wse.poll, k.Poll)
 			})
 		}
 		if k.Upload != nil {
-			w.restorePending(&k.Upload.Request, r, p, func(req pendingRequest) {
-				req.x.up, req.x.lastSession = &upload{pendingRequest: req, owned: true}, s
-				req.x.up.Restore(s, req.x.up, k.Upload)
+			w.restorePending(&k.Upload.Request, r, p, func(x *exchange, d delivery) {
+				x.wse.up, x.wse.session = &upload{delivery: d, h: &w.wse, conn: x, t: x.t, owned: true}, s
+				x.wse.up.Restore(s, x.wse.up, k.Upload)
 			})
 		}
 	})
@@ -51,14 +51,14 @@ func (w *Worker) restoreEmulated(k *emulation.KeptEmulated, about *session.Kept,
 
 // restorePending restores the long poll or upload in the snapshot k after a binary upgrade. It calls begin to attach
 // the request to its emulated WebSocket, unless the listener is gone.
-func (w *Worker) restorePending(k *session.KeptRequest, r *Route, p Passage, begin func(pendingRequest)) {
+func (w *Worker) restorePending(k *session.KeptRequest, r *Route, p Passage, begin func(*exchange, delivery)) {
 	p.Continue(k.Stream, func(t session.Transport) session.Handler {
 		port := p.Port(k.Stream, t)
 		if port == nil {
 			return nil
 		}
 		x := w.restoreExchange(k, t, port)
-		begin(pendingRequest{x, restoreDelivery(k, r)})
+		begin(x, restoreDelivery(k, r))
 		return x
 	})
 }
@@ -73,7 +73,7 @@ func (w *Worker) restoreExchange(k *session.KeptRequest, t session.Transport, po
 		x.record.User, x.record.Backend = k.User, k.Access.Backend
 	}
 	if len(k.Held) > 0 {
-		x.keepBytes(k.Held)
+		x.in.set(k.Held)
 	}
 	return x
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/internal/resume"
+	"github.com/kzfast/kzfast/internal/session"
 )
 
 // A Model Context Protocol (MCP) session has one GET stream for server messages, its listener. When a client opens a
@@ -21,53 +22,53 @@ const DisplaceHeader = "Kz-Displace"
 // the backend notices the close first. The two use different connections, and the backend confirms nothing.
 const listenerCloseTime = 250 * time.Millisecond
 
-// displaceListener closes the disconnected GET stream of an MCP session if req opens a new one. It reports whether the
-// request has to wait for that, in stateAwaitingLogin.
-func (x *exchange) displaceListener(req *request) (mustWait bool) {
-	m := resume.MCPSessionOf(req.Head, req.resume.Intent, req.route.Resumption)
-	if m == 0 || x.admission.displacedListener {
-		return false
-	}
-	x.admission.displacedListener = true
-	w, gen := x.w, x.gen
-	resumeRequest := func() {
-		if x.gen == gen && x.state == stateAwaitingLogin {
-			x.resume()
-		}
-	}
-	mayHaveEnded := x.admission.returnFailed // A failed attempt to resume may have closed the stream. See [resume.Stream.Refused].
+// mcpListeners closes the disconnected GET streams of MCP sessions, on this member and on the others.
+type mcpListeners struct {
+	loop   session.Loop
+	local  *resume.Registry
+	others SessionOwners // This is nil without a cluster.
+}
+
+func (w *Worker) mcpListeners() mcpListeners {
+	return mcpListeners{loop: w.Loop, local: w.resumable.Registry(), others: w.options.Owners}
+}
+
+// displace closes the disconnected GET stream of the MCP session m, for a request that opens a new one. It reports
+// whether the request has to wait. If so, wake runs on the loop when the request may be forwarded.
+func (l mcpListeners) displace(m resume.MCPSession, state *returnState, wake func()) (mustWait bool) {
+	state.displacedListener = true
+	loop := l.loop
+	mayHaveEnded := state.failed // A failed attempt to resume may have closed the stream. See [resume.Stream.Refused].
 	onAsked := func(hasEnded bool) {
 		if hasEnded || mayHaveEnded {
-			w.Loop.Post(func() { w.Loop.After(listenerCloseTime, resumeRequest) })
+			loop.Post(func() { loop.After(listenerCloseTime, wake) })
 		} else {
-			w.Loop.Post(resumeRequest)
+			loop.Post(wake)
 		}
 	}
 	switch {
-	case w.resumable.Registry().DisplaceListener(m):
+	case l.local.DisplaceListener(m):
 		onAsked(true)
-	case w.options.Owners != nil && w.options.Owners.DisplaceListener(m, onAsked):
+	case l.others != nil && l.others.DisplaceListener(m, onAsked):
 	case mayHaveEnded:
 		onAsked(false)
 	default:
 		return false
 	}
-	x.state, x.admission.mayHalfClose = stateAwaitingLogin, true
-	x.t.SetTimeout(loginTimeout)
 	return true
 }
 
-// serveDisplacedListeners closes the streams that another member lists in the [DisplaceHeader] header.
-func (x *exchange) serveDisplacedListeners(list []byte) outcome {
+// serveDisplace closes the streams that another member lists in the [DisplaceHeader] header, and prepares the response.
+func (l mcpListeners) serveDisplace(list []byte, res *response) outcome {
 	hasEnded := false
 	for text := range bytes.FieldsSeq(list) {
-		if m, err := strconv.ParseUint(string(text), 16, 64); err == nil && x.w.resumable.Registry().DisplaceListener(resume.MCPSession(m)) {
+		if m, err := strconv.ParseUint(string(text), 16, 64); err == nil && l.local.DisplaceListener(resume.MCPSession(m)) {
 			hasEnded = true
 		}
 	}
 	if !hasEnded {
-		return x.deny(http.StatusGone)
+		return res.deny(http.StatusGone)
 	}
-	x.w.res.Status, x.w.res.by = http.StatusNoContent, byNobody
+	res.Status, res.by = http.StatusNoContent, byNobody
 	return answered
 }

@@ -30,18 +30,18 @@ func isProbe(r *http1.Request) bool {
 func (x *exchange) answerProbe(req *request) outcome {
 	instance := x.w.resumable.Registry().Owner
 	if instance == 0 {
-		return x.serveServerOptions()
+		return x.w.res.serveServerOptions()
 	}
-	if string(req.Head.Path) == "*" || !x.hasService(req) {
+	if string(req.Head.Path) == "*" || !x.port.hasService(req) {
 		x.w.res.Add([]byte(MemberHeader), []byte(MemberTag(instance)))
 	}
-	return x.serveServerOptions()
+	return x.w.res.serveServerOptions()
 }
 
 // hasService reports whether a service other than a balancer accepts the host and path of req, in any protocol.
-func (x *exchange) hasService(req *request) bool {
+func (p *Port) hasService(req *request) bool {
 	for _, kind := range [...]resolve.Kind{resolve.KindWebSocket, resolve.KindHTTP} {
-		if r, _ := x.port.Routes.Load().Route(req.target.Authority, req.target.Path, kind); r != nil && r.Balancer == nil {
+		if r, _ := p.Routes.Load().Route(req.target.Authority, req.target.Path, kind); r != nil && r.Balancer == nil {
 			return true
 		}
 	}
@@ -51,11 +51,11 @@ func (x *exchange) hasService(req *request) bool {
 // unbound responds to a request that matches no route. If another cluster member has relayed it here by mistake, the
 // status is 503, which makes every release retry at a different member.
 func (x *exchange) unbound(req *request) outcome {
-	if !IsRelayed(req.Head) || x.hasService(req) {
+	if !IsRelayed(req.Head) || x.port.hasService(req) {
 		x.refused(NothingBound, nil, req, nil)
-		return x.nothing()
+		return x.w.res.nothing(req)
 	}
 	x.w.tell(Refusal{Reason: NothingBound, Client: x.t, Status: http.StatusServiceUnavailable}, req)
 	x.w.res.by, x.w.res.close = byNobody, true
-	return x.unavailable()
+	return x.w.res.unavailable()
 }

@@ -59,7 +59,7 @@ func (x *exchange) serveAccessPolicy(req *request) outcome {
 		p = resolve.NewAccessPolicy(slices.DeleteFunc(slices.Clone(p.Routes), isDenied))
 		if len(p.Routes) == 0 {
 			w.tell(req.refusal, req)
-			return x.respondToRefusal(req)
+			return x.w.res.respondToRefusal(req)
 		}
 		p.MaxAge = -1 // The file must not be cached, because other clients get a different one.
 	}

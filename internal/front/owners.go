@@ -89,7 +89,7 @@ func (x *exchange) prepareHeaders(req *request) (ok bool) {
 	if isEnveloped {
 		fields = req.envelopedFields()
 	}
-	fields = x.applySubrequests(req, fields)
+	fields = x.admission.applySubrequests(x.w, req, fields)
 	hasOwners := len(req.grants) > 0 && req.route.Balancer == nil && req.purpose&(forSession|forResponse) != 0
 	if hasOwners && req.route.Site == nil {
 		fields = x.applyOwners(req, fields)

@@ -61,7 +61,7 @@ func (v *visit) restorePending() {
 		return
 	}
 	var head http1.Request
-	if n, err := head.Parse(bytes.Clone(v.x.heldBytes()), v.w.options.Head); n > 0 && err == nil && head.IsUpgrade() {
+	if n, err := head.Parse(bytes.Clone(v.x.in.bytes()), v.w.options.Head); n > 0 && err == nil && head.IsUpgrade() {
 		v.x.notePending(&head)
 	}
 }
@@ -70,6 +70,13 @@ func (v *visit) restorePending() {
 func (x *exchange) endPending() {
 	x.pending.end()
 	x.pending = nil
+}
+
+// takePending detaches and returns the keepalives of the current handshake, or nil. The caller must end them.
+func (x *exchange) takePending() *pendingHandshake {
+	h := x.pending
+	x.pending = nil
+	return h
 }
 
 // isStraightFromRelay reports whether the request comes directly from another cluster member. An HTTP proxy in between

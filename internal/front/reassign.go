@@ -10,10 +10,7 @@ func (w *Worker) Reconfigure(o *Options) {
 	o.strays = w.options.strays
 	w.options, w.name, w.AnswerTimeout = o, []byte(o.Server), o.HeadTimeout
 	w.Emulation.DetachTimeout, w.Emulation.Logger = o.DetachTimeout, o.Logger
-	for _, p := range w.phases {
-		session.DropTally(w.Worker, &p.Route, session.WebSockets)
-	}
-	clear(w.phases)
+	w.extended.dropPhases()
 	// Pooled requests and scratch memory would keep the old configuration from being garbage collected.
 	w.visits.Clear()
 	w.asking = subrequestScratch{}

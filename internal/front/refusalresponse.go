@@ -11,72 +11,71 @@ import (
 )
 
 // respondToRefusal prepares the error response for a request that has failed an access check.
-func (x *exchange) respondToRefusal(req *request) outcome {
-	f, res := &req.refusal, &x.w.res
+func (r *response) respondToRefusal(req *request) outcome {
+	f := &req.refusal
 	switch {
 	case f.subrequest != nil:
-		return x.passRefusal(f.subrequest)
+		return r.passRefusal(f.subrequest)
 	case f.response != nil && req.form == formEmulated && f.response.Status != http.StatusNotFound:
-		return x.refuseWSE(f.response)
+		return r.refuseWSE(f.response)
 	case f.response != nil && req.form == formSite && f.response.Status == http.StatusForbidden:
-		return x.forbid()
+		return r.forbid()
 	case f.response != nil:
-		res.Refuse(f.response)
+		r.Refuse(f.response)
 		return answered
 	}
 	switch f.Reason {
 	case NothingBound:
-		res.route = nil
-		return x.nothing()
+		r.route = nil
+		return r.nothing(req)
 	case NoTLS:
-		res.close = true
-		return x.forbid()
+		r.close = true
+		return r.forbid()
 	case NetworkDenied:
-		return x.forbid()
+		return r.forbid()
 	case OriginRefused:
-		res.close = res.close || !req.isHandshake()
+		r.close = r.close || !req.isHandshake()
 		if req.form == formSite {
-			return x.deny(http.StatusForbidden) // The CORS headers stay, so that the page can read the status.
+			return r.deny(http.StatusForbidden) // The CORS headers stay, so that the page can read the status.
 		}
-		return x.forbid()
+		return r.forbid()
 	case LoginRefused, LoginPutOff:
-		return x.challenge(f)
+		return r.challenge(f)
 	case AtClientLimit:
-		return x.refuseTooManyRequests(f.retryAfter)
+		return r.refuseTooManyRequests(f.retryAfter)
 	case NoRoom:
 		if req.form == formSite { // Close the connection, to free it for other clients.
-			res.close = true
+			r.close = true
 		}
 	}
-	return x.unavailable()
+	return r.unavailable()
 }
 
 // challenge responds to a failed login: with 401 if the client can answer a challenge, with 429 or 503 if the failure
 // is temporary, and otherwise with 403.
-func (x *exchange) challenge(f *Refusal) outcome {
+func (r *response) challenge(f *Refusal) outcome {
 	switch {
 	case f.answerable:
-		x.w.res.Add([]byte("WWW-Authenticate"), []byte(f.challenge))
-		return x.deny(http.StatusUnauthorized)
+		r.Add([]byte("WWW-Authenticate"), []byte(f.challenge))
+		return r.deny(http.StatusUnauthorized)
 	case f.Status > http.StatusForbidden:
-		x.w.res.Add([]byte("Retry-After"), []byte("1"))
-		return x.deny(f.Status)
+		r.Add([]byte("Retry-After"), []byte("1"))
+		return r.deny(f.Status)
 	}
-	return x.forbid()
+	return r.forbid()
 }
 
 // refuseTooManyRequests responds with 429. wait is how long the client has to wait at least, if that is known.
-func (x *exchange) refuseTooManyRequests(wait time.Duration) outcome {
-	res := &x.w.res
+func (r *response) refuseTooManyRequests(wait time.Duration) outcome {
 	wait = max(wait+time.Second-1, time.Second).Truncate(time.Second)
-	if res.source && !res.relayed { // An EventSource would never reconnect after a 429.
-		SetReconnectResponse(&res.Reply)
+	if r.source && !r.relayed { // An EventSource would never reconnect after a 429.
+		SetReconnectResponse(&r.Reply)
 		const maxJitterMillis = 1000 // The jitter keeps refused clients from reconnecting all at once.
-		res.Body, res.close = sse.AppendRetry(nil, wait.Milliseconds()+rand.Int64N(maxJitterMillis)), true
+		r.Body, r.close = sse.AppendRetry(nil, wait.Milliseconds()+rand.Int64N(maxJitterMillis)), true
 		return answered
 	}
-	res.Add([]byte("Retry-After"), strconv.AppendInt(nil, int64(wait/time.Second), 10))
-	return x.deny(http.StatusTooManyRequests)
+	r.Add([]byte("Retry-After"), strconv.AppendInt(nil, int64(wait/time.Second), 10))
+	return r.deny(http.StatusTooManyRequests)
 }
 
 // dismiss rejects an admitted request that is still waiting for its backend, and closes the connection. The close code
@@ -85,21 +84,21 @@ func (x *exchange) dismiss(d delivery, code wsproto.Code) {
 	d.close = true
 	x.w.res.begin(d)
 	if code == wsproto.CodePolicyViolation {
-		x.deny(http.StatusForbidden)
+		x.w.res.deny(http.StatusForbidden)
 	} else {
-		x.unavailable()
+		x.w.res.unavailable()
 	}
 	x.answer()
 }
 
 // forbid responds with 403, without CORS headers.
-func (x *exchange) forbid() outcome {
-	x.w.res.cors = nil
-	return x.deny(403)
+func (r *response) forbid() outcome {
+	r.cors = nil
+	return r.deny(403)
 }
 
 // preflight responds to a CORS preflight that the origin policy has allowed.
-func (x *exchange) preflight() outcome {
-	x.w.res.Status, x.w.res.by = 200, byNobody
+func (r *response) preflight() outcome {
+	r.Status, r.by = 200, byNobody
 	return answered
 }

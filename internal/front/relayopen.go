@@ -18,25 +18,18 @@ import (
 // maxTries is the number of members to which one request is relayed at most.
 const maxTries = 3
 
-// relay connects to the member that the balancer has chosen, and sends it the client's request with the member's host
-// and path.
-func (x *exchange) relay(req *request, a *Answer) outcome {
-	req.purpose = forSession // Unlike a redirect, a relay holds a connection, so the rules for sessions apply.
-	if then, ok := x.admit(req); !ok {
-		return then
-	}
-	if x.w.endsDryRun(req.route, &req.Request) {
-		return ended
-	}
-	return x.startRelay(req, a)
+// A relayedConn is an HTTP connection that a [relay] can take over, with the keepalives of its handshake.
+type relayedConn interface {
+	takePending() *pendingHandshake
+	recycle()
 }
 
-// startRelay dials the member for a request that has been admitted, and hands the client's connection over to a new
-// relay.
-func (x *exchange) startRelay(req *request, a *Answer) outcome {
-	w, route, r := x.w, req.route, req.Head
-	y := w.newRelay()
-	y.remote, y.port, y.member, y.responseHead = x.t.RemoteAddr(), x.port, a.Member, buffers.Get(0)
+// start takes over the connection of an admitted client, dials the member, and sends it the client's request with the
+// member's host and path.
+func (y *relay) start(c relayedConn, req *request, a *Answer) outcome {
+	w, route, r := y.w, req.route, req.Head
+	client, admission := req.Client, req.admission
+	y.remote, y.port, y.member, y.responseHead = client.RemoteAddr(), req.port, a.Member, buffers.Get(0)
 	for _, f := range req.renewed.cookies() {
 		y.cookie = http1.AppendField(y.cookie, "Set-Cookie", f.Value)
 	}
@@ -47,11 +40,11 @@ func (x *exchange) startRelay(req *request, a *Answer) outcome {
 	if a.AlwaysSetsCookie {
 		y.refusalCookieLen = int32(len(y.cookie))
 	}
-	y.charged, y.requestID, y.route = slices.Clone(x.admission.charged), x.requestID, route
+	y.charged, y.requestID, y.route = slices.Clone(admission.charged), req.ID, route
 	if mover := session.Mover(r); mover != "" { // Greetings and heartbeats are left to the other member.
 		y.frames.signals = &Signals{Mover: mover}
 	}
-	y.tried, y.sent, y.headLen = append(slices.Clip(x.tried), a.Member), bytes.Clone(req.raw), req.headLen
+	y.tried, y.sent, y.headLen = append(slices.Clip(admission.tried), a.Member), bytes.Clone(req.raw), req.headLen
 	y.isReturn = req.purpose&(forReturn|forAck) != 0
 	resumesStream := y.isReturn && !req.upgrade
 	if w.res.source || resumesStream {
@@ -69,11 +62,11 @@ func (x *exchange) startRelay(req *request, a *Answer) outcome {
 	// "Connection: close" makes the member close after an error response, and say so to the client.
 	w.Out = append(w.Out, "Connection: close\r\n\r\n"...)
 	request := bytes.Clone(w.Out)
-	y.near.t, y.pending, x.pending = x.t, x.pending, nil
-	x.t.SetTimeout(0)
-	x.t.SetHandler(&y.near)
+	y.near.t, y.pending = client, c.takePending()
+	client.SetTimeout(0)
+	client.SetHandler(&y.near)
 	w.Add(y, &route.Route, session.Relays)
-	y.Hold(&x.admission.claim)
+	y.Hold(&admission.claim)
 	w.Identify(y, &req.Request)
 	patience := memberResponseTimeout
 	y.isTimed = !a.NoResponseTimeout
@@ -86,7 +79,7 @@ func (x *exchange) startRelay(req *request, a *Answer) outcome {
 		t.SetTimeout(patience)
 		return &y.far
 	})
-	x.recycle()
+	c.recycle()
 	return ended
 }
 
@@ -240,12 +233,13 @@ func (y *relay) mayRetry() bool {
 // retry returns the client's connection to the HTTP server, which serves the request again and avoids the cluster
 // members that have already failed.
 func (y *relay) retry() {
-	x := y.returnToExchange()
-	x.tried, x.admission.charged, x.admission.ownerRefused = y.tried, y.charged, y.isReturn && y.far.t == nil
-	x.requestID = y.requestID
-	x.admission.streamLost = y.isReturn && resume.SaysLost(y.responseHead.B)
-	x.t.Resume()
-	x.Data(y.sent)
+	client := y.near.t
+	c, a := y.handBack()
+	a.tried, a.charged = y.tried, y.charged
+	a.returns.ownerRefused = y.isReturn && y.far.t == nil
+	a.returns.streamLost = y.isReturn && resume.SaysLost(y.responseHead.B)
+	client.Resume()
+	c.Data(y.sent)
 	y.releaseHandshake()
 }
 
@@ -255,21 +249,19 @@ func (y *relay) giveUp() {
 	if y.source != nil {
 		d = *y.source
 	}
-	x := y.returnToExchange()
+	c, _ := y.handBack()
 	y.w.res.begin(d)
 	y.w.res.by = byNobody
-	x.unavailable()
-	x.answer()
+	y.w.res.unavailable()
+	c.answer()
 }
 
-// returnToExchange hands the client's connection back to the HTTP server, and returns its new HTTP connection state.
-func (y *relay) returnToExchange() *exchange {
+// handBack returns the client's connection to the HTTP server; see [Worker.reopen].
+func (y *relay) handBack() (reopenedConn, *admission) {
 	y.ReleaseLimits()
-	x := y.w.takeExchange()
-	x.t, x.w, x.port, x.state = y.near.t, y.w, y.port, stateReady
-	y.near.t, y.pending, x.pending = nil, nil, y.pending
-	x.t.SetHandler(x)
-	return x
+	client, pending := y.near.t, y.pending
+	y.near.t, y.pending = nil, nil
+	return y.w.reopen(client, y.port, y.requestID, pending)
 }
 
 // statusOf is the status in a response head, 0 if there is none.

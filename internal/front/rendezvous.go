@@ -30,27 +30,33 @@ func isCrossOrigin(r *http1.Request) bool {
 	return ok && !strings.EqualFold(hostOf(string(origin)), hostOf("//"+string(r.Authority)))
 }
 
-// acceptTunnel completes the WebSocket handshake with which a gateway behind a firewall opens a reverse tunnel.
-func (x *exchange) acceptTunnel(req *request) outcome {
-	if x.w.endsDryRun(req.route, &req.Request) {
+// A rendezvous is a WebSocket endpoint at which gateways behind a firewall open reverse tunnels.
+type rendezvous struct {
+	w        *Worker
+	acceptor TunnelAcceptor
+}
+
+// accept completes an admitted handshake, and hands the connection over to the acceptor.
+func (z rendezvous) accept(c upgrader, req *request) outcome {
+	if z.w.endsDryRun(req.route, &req.Request) {
 		return ended
 	}
-	route, r, early := req.route, req.Head, req.early()
-	w, protocol := x.w, route.Meeting.Subprotocol()
+	t, route, r, early := req.Client, req.route, req.Head, req.early()
+	w, protocol := z.w, z.acceptor.Subprotocol()
 	a := wsproto.Answer{Protocol: firstSubprotocol(headers.Offered(r), func(name string) bool { return name == protocol }), Server: w.server(route), Date: w.Date()}
 	w.Out = a.Append(w.Out[:0], r)
-	x.served(&w.res.delivery, 101, 0, true)
-	x.t.Write(w.Out)
-	h := route.Meeting.Meet(x.t)
+	c.served(&w.res.delivery, 101, 0, true)
+	t.Write(w.Out)
+	h := z.acceptor.Meet(t)
 	if h == nil {
-		x.end()
+		c.end()
 		return ended
 	}
-	x.t.SetHandler(h)
+	t.SetHandler(h)
 	if len(early) > 0 {
 		h.Data(early)
 	}
-	x.recycle() // This comes last, because early may point into a buffer of x.
+	c.recycle() // This comes last, because early may point into the connection's buffer.
 	return ended
 }
 

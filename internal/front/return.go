@@ -11,6 +11,7 @@ import (
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/resume"
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/session/httpsite"
 	"github.com/kzfast/kzfast/internal/session/websocket"
 	"github.com/kzfast/kzfast/wsproto"
 )
@@ -22,44 +23,82 @@ import (
 // serveReturn serves a request that resumes a session. It reports false if the caller should serve the request as an
 // ordinary one, because it resumes nothing or its event stream no longer exists.
 func (x *exchange) serveReturn(req *request) (then outcome, ok bool) {
-	w, r := x.w, &req.resume
-	if !r.Intent.IsReturn() {
+	if !req.resume.Intent.IsReturn() {
 		return answered, false
 	}
+	r := newReturn(x.w, x, req)
+	return r.serve()
+}
+
+// A returnAttempt serves one return. It lives for one call, so a request that has waited gets a new one.
+type returnAttempt struct {
+	w     *Worker
+	conn  returnConn
+	req   *request
+	state *returnState
+}
+
+// A returnConn is what a [returnAttempt] needs of an HTTP connection, which may go to a WebSocket session, a relay or
+// another loop, or carry the rest of a response.
+type returnConn interface {
+	admitter
+	upgrader
+	relayedConn
+	moveTo(loop int, p []byte) outcome
+	beginVisit(req *request) *visit
+	runVisit(v *visit, req *request, visitor httpsite.Visitor) outcome
+}
+
+// A returnState is what earlier attempts have found out about a request. It is part of the request's [admission].
+type returnState struct {
+	ownerRefused      bool // The member that holds the session has refused our connection.
+	failed            bool // The request has failed to resume its session, and the metrics have counted the failure.
+	streamLost        bool // The member that holds the stream has no client connection for it.
+	displacedListener bool // The request opens an MCP stream, and we have already tried to close the previous one.
+}
+
+func newReturn(w *Worker, c returnConn, req *request) returnAttempt {
+	return returnAttempt{w: w, conn: c, req: req, state: &req.admission.returns}
+}
+
+// serve admits the client, and attaches it to its session or relays it. Its results are those of
+// [exchange.serveReturn].
+func (r *returnAttempt) serve() (then outcome, ok bool) {
+	w, req := r.w, r.req
 	req.private = true
-	loop, isLocal := w.resumable.Registry().Locate(r.ID)
+	loop, isLocal := w.resumable.Registry().Locate(req.resume.ID)
 	switch {
 	case isLocal && loop != w.Index && w.MoveTo != nil:
-		return x.moveTo(loop, req.raw), true
-	case !isLocal && req.route.Resumption == nil && w.findOwner(r.ID) != OwnerOnline:
+		return r.conn.moveTo(loop, req.raw), true
+	case !isLocal && req.route.Resumption == nil && w.findOwner(req.resume.ID) != OwnerOnline:
 		// The backend may itself be a gateway that holds the session, so treat this as an ordinary request.
-		*r = resume.Request{}
+		req.resume = resume.Request{}
 		return answered, false
 	}
 	named, purpose := req.target, req.purpose
-	req.purpose = returnPurpose(r)
-	if then, ok := x.admitReturn(req, isLocal); !ok {
+	req.purpose = returnPurpose(&req.resume)
+	if then, ok := r.admit(isLocal); !ok {
 		return then, true
 	}
-	if r.Intent == resume.ResumeBytes && string(req.Method) == http.MethodOptions {
-		return x.serveReturnPreflight(req), true
+	if req.resume.Intent == resume.ResumeBytes && string(req.Method) == http.MethodOptions {
+		return r.servePreflight(), true
 	}
 	if w.dry != nil { // A dry run has no sessions to resume.
 		return ended, true
 	}
 	var result resume.Result
 	if isLocal {
-		then, result = x.continueSession(req, named.Route.Aliases)
-		x.admission.streamLost = result != resume.Resumed && w.resumable.IsLost(r)
+		then, result = r.continueSession(named.Route.Aliases)
+		r.state.streamLost = result != resume.Resumed && w.resumable.IsLost(&req.resume)
 	} else {
-		then, result = x.relayReturn(req)
+		then, result = r.relay()
 	}
 	if result == resume.Resumed || result == resume.Relayed {
 		return then, true
 	}
 	req.purpose = purpose
 	req.setTarget(named)
-	return x.failReturn(req, result)
+	return r.fail(result)
 }
 
 func returnPurpose(r *resume.Request) purpose {
@@ -72,12 +111,13 @@ func returnPurpose(r *resume.Request) purpose {
 // continueSession attaches a resuming client to its session on this loop. aliases identify the service in the
 // request's URL, which must be the session's. The result is also Resumed if admission has refused or delayed the
 // request, because the caller then has nothing left to do.
-func (x *exchange) continueSession(req *request, aliases []Alias) (outcome, resume.Result) {
-	s := x.w.resumable.Find(req.resume.ID)
+func (r *returnAttempt) continueSession(aliases []Alias) (outcome, resume.Result) {
+	w, req := r.w, r.req
+	s := w.resumable.Find(req.resume.ID)
 	if s == nil {
 		return answered, resume.Unknown
 	}
-	route := x.w.options.Current(s.Route())
+	route := w.options.Current(s.Route())
 	if route == nil {
 		return answered, resume.Unknown
 	}
@@ -85,53 +125,55 @@ func (x *exchange) continueSession(req *request, aliases []Alias) (outcome, resu
 		return answered, resume.Denied
 	}
 	begun, _ := TargetOf(s)
-	t, owners := &x.w.continued, session.OwnersOf(s)
-	if _, isListed := x.w.About(s); !isListed { // The session has ended, but keeps its last bytes for the client to fetch.
-		owners = x.w.OwnersAt(s, &route.Route)
+	t, owners := &w.continued, session.OwnersOf(s)
+	if _, isListed := w.About(s); !isListed { // The session has ended, but keeps its last bytes for the client to fetch.
+		owners = w.OwnersAt(s, &route.Route)
 	}
-	t.Continue(req.target, route, x.w.currentRoutes(owners), begun)
+	t.Continue(req.target, route, w.currentRoutes(owners), begun)
 	if route != req.route || t.IsOfSession || len(t.Owners) > 0 {
 		req.setTarget(t)
-		if then, ok := x.admit(req); !ok {
+		if then, ok := r.conn.admit(req); !ok {
 			return then, resume.Resumed
 		}
 	}
 	if req.purpose == forAck {
-		return answered, x.acknowledge(req)
+		return answered, r.acknowledge()
 	}
-	if x.w.resumable.IsReplay(&req.resume) {
+	if w.resumable.IsReplay(&req.resume) {
 		req.allowAnyOrigin()
-		return x.unavailable(), resume.Resumed
+		return w.res.unavailable(), resume.Resumed
 	}
 	result := resume.Authorize(s, &req.resume, req.Head, req.Principal)
 	switch s := s.(type) {
 	case *resume.Socket:
 		if result == resume.Resumed {
-			return x.continueSocket(req, s), result
+			return r.continueSocket(s), result
 		}
 	case *resume.Stream:
 		if result == resume.Resumed {
-			return x.continueStream(req, s), result
+			return r.continueStream(s), result
 		}
 		s.Refused(&req.resume, result)
 	}
 	return answered, result
 }
 
-func (x *exchange) acknowledge(req *request) resume.Result {
-	if t := x.w.resumable; !t.AuthorizeAck(&req.resume, req.Head) || !t.Acknowledge(&req.resume) {
+func (r *returnAttempt) acknowledge() resume.Result {
+	w, req := r.w, r.req
+	if t := w.resumable; !t.AuthorizeAck(&req.resume, req.Head) || !t.Acknowledge(&req.resume) {
 		return resume.Denied
 	}
 	req.allowAnyOrigin()
-	x.w.res.Status = http.StatusNoContent
+	w.res.Status = http.StatusNoContent
 	return resume.Resumed
 }
 
 // continueSocket completes the handshake of a client that resumes a WebSocket. The client then proves inside the
 // WebSocket that it knows the session's secret.
-func (x *exchange) continueSocket(req *request, s *resume.Socket) outcome {
-	w, u := x.w, session.Upgrade{Mover: session.Mover(req.Head), Progress: websocket.WantsProgress(req.Head)}
-	a := x.returnAnswer(req, s.Protocol())
+func (r *returnAttempt) continueSocket(s *resume.Socket) outcome {
+	w, req := r.w, r.req
+	t, u := req.Client, session.Upgrade{Mover: session.Mover(req.Head), Progress: websocket.WantsProgress(req.Head)}
+	a := r.handshakeResponse(s.Protocol())
 	if req.route.Compression || s.IsDeflated() {
 		var extension string
 		extension, u.LinkDeflate = wsproto.AcceptDeflate(req.Head)
@@ -140,69 +182,71 @@ func (x *exchange) continueSocket(req *request, s *resume.Socket) outcome {
 		}
 	}
 	w.Out = a.Append(w.Out[:0], req.Head)
-	x.served(req.delivery, http.StatusSwitchingProtocols, 0, true)
-	x.t.Write(w.Out)
-	x.t.SetTimeout(0)
-	if link := s.Return(x.t, &req.route.Route, &req.resume, &u); len(req.early()) > 0 {
+	r.conn.served(req.delivery, http.StatusSwitchingProtocols, 0, true)
+	t.Write(w.Out)
+	t.SetTimeout(0)
+	if link := s.Return(t, &req.route.Route, &req.resume, &u); len(req.early()) > 0 {
 		link.Data(req.early())
 	}
-	x.recycle()
+	r.conn.recycle()
 	return ended
 }
 
-// returnAnswer returns the 101 response for a client that resumes a session with the given subprotocol.
-func (x *exchange) returnAnswer(req *request, protocol string) wsproto.Answer {
-	route := req.route
+// handshakeResponse returns the 101 response for a client that resumes a session with the given subprotocol.
+func (r *returnAttempt) handshakeResponse(protocol string) wsproto.Answer {
+	w, req, route := r.w, r.req, r.req.route
 	return wsproto.Answer{
 		Protocol: route.Subprotocols.selected(protocol, headers.Offered(req.Head)),
-		Headers:  req.withRenewed(route.handshakeFields(nil, append(slices.Clip(req.cors), req.resumeField()))), Server: x.w.server(route), Date: x.w.Date(),
+		Headers:  req.withRenewed(route.handshakeFields(nil, append(slices.Clip(req.cors), req.resumeField()))), Server: w.server(route), Date: w.Date(),
 	}
 }
 
-func (x *exchange) continueStream(req *request, s *resume.Stream) outcome {
+func (r *returnAttempt) continueStream(s *resume.Stream) outcome {
+	w, req := r.w, r.req
 	if req.resume.Intent == resume.Cancel {
 		s.Cancel()
 		req.allowAnyOrigin()
-		x.w.res.Status = http.StatusNoContent
+		w.res.Status = http.StatusNoContent
 		return answered
 	}
-	v := x.beginVisit(req)
+	v := r.conn.beginVisit(req)
 	v.duplex = true
 	if req.Head.Expect100 { // Ask for the body, because the connection can be reused only after it has been read.
 		v.Inform(http.StatusContinue, []byte("Continue"), nil)
 	}
-	return x.runVisit(v, req, s.Return(v, &req.resume))
+	return r.conn.runVisit(v, req, s.Return(v, &req.resume))
 }
 
-// failReturn counts a failed attempt to resume, and responds to it. It reports false if the request should be served
-// as an ordinary one instead.
-func (x *exchange) failReturn(req *request, why resume.Result) (then outcome, ok bool) {
-	if o := req.route.Resumption; o != nil && !x.admission.returnFailed && req.resume.Intent != resume.Acknowledge {
+// fail counts a failed attempt to resume, and responds to it. It reports false if the request should be served as an
+// ordinary one instead.
+func (r *returnAttempt) fail(why resume.Result) (then outcome, ok bool) {
+	w, req := r.w, r.req
+	if o := req.route.Resumption; o != nil && !r.state.failed && req.resume.Intent != resume.Acknowledge {
 		o.Stats.Returns[why].Add(1)
 	}
-	x.admission.returnFailed = true
-	if req.resume.Intent == resume.Acknowledge && why != resume.OwnerSilent && !x.w.chargeInvalidAck(req) {
-		return x.respondToRefusal(req), true
+	r.state.failed = true
+	if req.resume.Intent == resume.Acknowledge && why != resume.OwnerSilent && !r.chargeInvalidAck() {
+		return w.res.respondToRefusal(req), true
 	}
 	switch {
 	case why == resume.OwnerSilent:
 		req.allowAnyOrigin()
-		return x.unavailable(), true
+		return w.res.unavailable(), true
 	case req.resume.ForCall && string(req.Method) == http.MethodGet:
 		// In MCP, 405 means "no stream here", after which clients give up quietly.
 		req.allowAnyOrigin()
-		then = x.fail(http.StatusMethodNotAllowed, "")
-		x.w.res.Add([]byte("Allow"), []byte(http.MethodPost))
+		then = w.res.fail(http.StatusMethodNotAllowed, "")
+		w.res.Add([]byte("Allow"), []byte(http.MethodPost))
 		return then, true
 	case req.resume.Intent == resume.ResumeEvents:
 		return answered, false
 	case req.resume.Intent == resume.ResumeSocket:
-		return x.sendSessionLost(req), true
+		return r.sendSessionLost(), true
 	}
 	req.allowAnyOrigin()
-	then = x.fail(http.StatusGone, "")
-	if x.admission.streamLost {
-		x.w.res.Fields = append(x.w.res.Fields, resume.LostFields...)
+	then = w.res.fail(http.StatusGone, "")
+	if r.state.streamLost {
+		w.res.Fields = append(w.res.Fields, resume.LostFields...)
 	}
 	return then, true
 }
@@ -210,7 +254,8 @@ func (x *exchange) failReturn(req *request, why resume.Result) (then outcome, ok
 // chargeInvalidAck counts an invalid acknowledgement of stream data against the client's kz:client.handshake.rate, and
 // reports whether the client is within the limit. Valid acknowledgements are exempt, because a stream stalls without
 // them.
-func (w *Worker) chargeInvalidAck(req *request) bool {
+func (r *returnAttempt) chargeInvalidAck() bool {
+	w, req := r.w, r.req
 	limits := req.route.Options.Clients
 	if limits == nil {
 		return true
@@ -225,33 +270,34 @@ func (w *Worker) chargeInvalidAck(req *request) bool {
 	return false
 }
 
-// sendSessionLost accepts the handshake only to send a message that the session is lost, because browsers hide the status of a
-// failed handshake.
-func (x *exchange) sendSessionLost(req *request) outcome {
-	w := x.w
+// sendSessionLost accepts the handshake only to send a message that the session is lost, because browsers hide the
+// status of a failed handshake.
+func (r *returnAttempt) sendSessionLost() outcome {
+	w, req := r.w, r.req
 	// Browsers fail a handshake that selects none of their subprotocols.
 	first, _, _ := bytes.Cut(headers.Offered(req.Head), []byte{','})
-	a := x.returnAnswer(req, "")
+	a := r.handshakeResponse("")
 	if a.Protocol == "" {
 		a.Protocol = string(bytes.TrimSpace(first))
 	}
 	w.Out = resume.AppendLost(a.Append(w.Out[:0], req.Head), &req.resume)
-	x.t.Send(w.Out)
-	x.served(req.delivery, http.StatusSwitchingProtocols, 0, false)
-	x.end()
+	req.Client.Send(w.Out)
+	r.conn.served(req.delivery, http.StatusSwitchingProtocols, 0, false)
+	r.conn.end()
 	return ended
 }
 
-// serveReturnPreflight answers the CORS preflight of a request to resume, in place of the backend. Allowing any origin is safe:
-// the request never reaches the backend, and its response repeats the CORS headers of the original one.
-func (x *exchange) serveReturnPreflight(req *request) outcome {
+// servePreflight answers the CORS preflight of a request to resume, in place of the backend. Allowing any origin is
+// safe: the request never reaches the backend, and its response repeats the CORS headers of the original one.
+func (r *returnAttempt) servePreflight() outcome {
+	w, req := r.w, r.req
 	req.allowAnyOrigin()
 	if asked, ok := req.Head.Header("Access-Control-Request-Headers"); ok {
-		x.w.res.Add([]byte("Access-Control-Allow-Headers"), asked)
+		w.res.Add([]byte("Access-Control-Allow-Headers"), asked)
 	}
 	// Acknowledgements use the same URL, so caching saves their preflights.
-	x.w.res.Add([]byte("Access-Control-Max-Age"), []byte("600"))
-	x.w.res.Status = http.StatusNoContent
+	w.res.Add([]byte("Access-Control-Max-Age"), []byte("600"))
+	w.res.Status = http.StatusNoContent
 	return answered
 }
 

@@ -64,27 +64,28 @@ func AliasOf(name string) Alias {
 // or "https" and the route's aliases in hexadecimal, separated by spaces.
 const relayedReturn = "Kz-Return"
 
-// admitReturn applies the admission rules to a request that resumes a session. If the request will be relayed, forward
+// admit applies the admission rules to a request that resumes a session. If the request will be relayed, forward
 // authentication is left to the session's member, because a server that rotates its cookie accepts a request only
 // once. If that member does not have the session, the request is checked here again, in full.
-func (x *exchange) admitReturn(req *request, isLocal bool) (then outcome, ok bool) {
-	a, id := &x.admission, req.resume.ID
-	isUntried := !isLocal && !a.ownerRefused && len(x.tried) == 0 && id.Owner != x.w.resumable.Registry().Owner
-	if isUntried && req.route.Balancer == nil && string(req.Method) != http.MethodOptions && x.w.findOwner(id) == OwnerOnline {
+func (r *returnAttempt) admit(isLocal bool) (then outcome, ok bool) {
+	w, req := r.w, r.req
+	a, id := req.admission, req.resume.ID
+	isUntried := !isLocal && !r.state.ownerRefused && len(a.tried) == 0 && id.Owner != w.resumable.Registry().Owner
+	if isUntried && req.route.Balancer == nil && string(req.Method) != http.MethodOptions && w.findOwner(id) == OwnerOnline {
 		a.leftToOwner = req.route.ForwardAuth
 	}
-	then, ok = x.admit(req)
+	then, ok = r.conn.admit(req)
 	a.leftToOwner = nil
 	return then, ok
 }
 
-// relayReturn relays an admitted request to the member that holds the session which it resumes.
-func (x *exchange) relayReturn(req *request) (outcome, resume.Result) {
-	w, id := x.w, req.resume.ID
-	if x.admission.ownerRefused {
+// relay relays an admitted request to the member that holds the session which it resumes.
+func (r *returnAttempt) relay() (outcome, resume.Result) {
+	w, req, id := r.w, r.req, r.req.resume.ID
+	if r.state.ownerRefused {
 		return answered, resume.OwnerGone
 	}
-	if len(x.tried) > 0 || id.Owner == w.resumable.Registry().Owner {
+	if len(req.admission.tried) > 0 || id.Owner == w.resumable.Registry().Owner {
 		// The session's member has responded with 410, or is this member.
 		return answered, resume.Unknown
 	}
@@ -107,17 +108,17 @@ func (x *exchange) relayReturn(req *request) (outcome, resume.Result) {
 		o.Stats.Returns[resume.Relayed].Add(1)
 	}
 	req.allowAnyOrigin() // The page must be able to read the 503 if the relay fails.
-	return x.startRelay(req, a), resume.Relayed
+	return w.newRelay().start(r.conn, req, a), resume.Relayed
 }
 
-// serveRelayedReturn serves a request at the cluster port, where other members relay the clients that resume this
+// serveRelayed serves a request at the cluster port, where other members relay the clients that resume this
 // member's sessions.
-func (x *exchange) serveRelayedReturn(req *request) outcome {
-	w, head := x.w, req.Head
+func (r *returnAttempt) serveRelayed() outcome {
+	w, req, head := r.w, r.req, r.req.Head
 	req.close, req.private = true, true
 	if list, ok := head.Header(DisplaceHeader); ok && head.Count(relayedReturn) == 0 {
 		// In a relayed request the header comes from a client, and is ignored.
-		return x.serveDisplacedListeners(list)
+		return w.mcpListeners().serveDisplace(list, &w.res)
 	}
 	req.upgrade = head.IsUpgrade()
 	if req.upgrade {
@@ -129,10 +130,10 @@ func (x *exchange) serveRelayedReturn(req *request) outcome {
 	req.purpose = returnPurpose(&req.resume)
 	loop, isLocal := w.resumable.Registry().Locate(req.resume.ID)
 	if !isLocal || !req.resume.Intent.IsReturn() {
-		return x.deny(http.StatusGone)
+		return w.res.deny(http.StatusGone)
 	}
 	if loop != w.Index && w.MoveTo != nil {
-		return x.moveTo(loop, req.raw)
+		return r.conn.moveTo(loop, req.raw)
 	}
 	arrival, _ := head.Header(relayedReturn)
 	scheme, names, _ := bytes.Cut(arrival, []byte{' '})
@@ -143,11 +144,11 @@ func (x *exchange) serveRelayedReturn(req *request) outcome {
 		}
 	}
 	req.port = &Port{FromMembers: true, Secure: string(scheme) == "https", Public: relayedOrigin}
-	then, result := x.continueSession(req, aliases)
+	then, result := r.continueSession(aliases)
 	if result == resume.Resumed {
 		return then
 	}
-	then = x.deny(http.StatusGone)
+	then = w.res.deny(http.StatusGone)
 	if w.resumable.IsLost(&req.resume) {
 		w.res.Fields = append(w.res.Fields, resume.LostFields...)
 	}

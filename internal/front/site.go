@@ -42,7 +42,10 @@ func (x *exchange) serveSite(req *request) outcome {
 		return then
 	}
 	if req.route.Resumption != nil {
-		if x.displaceListener(req) {
+		m, state := resume.MCPSessionOf(req.Head, req.resume.Intent, req.route.Resumption), &x.admission.returns
+		if m != 0 && !state.displacedListener && x.w.mcpListeners().displace(m, state, x.waker()) {
+			x.state, x.admission.mayHalfClose = stateAwaitingLogin, true
+			x.t.SetTimeout(loginTimeout)
 			return waits
 		}
 		req.hideResumption()

@@ -35,11 +35,11 @@ func (x *exchange) upgrade(req *request) outcome {
 	}
 	switch {
 	case req.purpose == forTunnel:
-		return x.acceptTunnel(req)
+		return rendezvous{x.w, route.Meeting}.accept(x, req)
 	case req.purpose == forBalancer:
 		return x.balance(req)
 	case req.form == formOuter:
-		return x.extend(req, nil)
+		return x.w.extended.accept(x, req, nil)
 	}
 	return x.accept(req, arrival(head), nil)
 }

@@ -35,13 +35,13 @@ type visit struct {
 	bodySize        int64      // This counts the body bytes received so far, without chunk framing.
 	maxBody         int64      // This is the limit on bodySize, or 0 for no limit.
 	bodyDoneAt      time.Time  // This is when the body was complete, if it arrived later than the head.
-	retryLen        int        // This is the size of the request as buffered for a retry in exchange.held, or 0 if it cannot be retried.
+	retryLen        int        // This is the size of the request as buffered for a retry in exchange.in, or 0 if it cannot be retried.
 	bodyDone        bool       // The handler has received the whole request body.
 	paused          bool       // The handler has paused the reading of the request body.
 	http10          bool       // The client speaks HTTP/1.0.
 	countsBytes     bool       // The client resumes a stream by byte offset, and not by event ID.
 	addsLastEventID bool       // The preflight response has to allow Last-Event-ID. See request.allowLastEventID.
-	hasEarlyBytes   bool       // More input came with the request head, and is not in exchange.held yet.
+	hasEarlyBytes   bool       // More input came with the request head, and is not in exchange.in yet.
 	wantsUpgrade    bool
 	terms           resume.Terms
 
@@ -203,7 +203,7 @@ func (v *visit) isDraining() bool { return v.Route().Leaving.Load() || v.Route()
 // mustClose reports whether the client expects the connection to end with this response.
 func (v *visit) mustClose() bool {
 	x := v.x
-	pipelined := v.hasEarlyBytes || len(x.heldBytes()) > v.retryLen
+	pipelined := v.hasEarlyBytes || len(x.in.bytes()) > v.retryLen
 	isLastBeforeFIN := x.halfClosed && !pipelined
 	return v.close || isLastBeforeFIN
 }
@@ -241,8 +241,8 @@ func (v *visit) Switch(reason []byte, fields []http1.Field, server session.Trans
 	if len(first) > 0 {
 		backend.Data(first)
 	}
-	if p := x.heldBytes(); p != nil {
-		early := x.takeHeld()
+	if p := x.in.bytes(); p != nil {
+		early := x.in.take()
 		x.t.Resume()
 		p = p[v.retryLen:]
 		if len(p) > 0 { // The client has sent data without waiting for the 101.

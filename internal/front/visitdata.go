@@ -123,7 +123,7 @@ func (v *visit) failBody(err error) {
 	if errors.Is(err, ErrBodyTooLarge) { // Keep the CORS headers, as the 413 from checkBody does.
 		x.w.res.Refuse(ErrBodyTooLarge)
 	} else {
-		x.refuse(err)
+		x.w.res.refuse(err)
 	}
 	x.w.res.close = true
 	x.answer()

@@ -92,7 +92,7 @@ func (x *exchange) abort(reset bool) {
 		return
 	}
 	x.setState(stateDone)
-	x.releaseHeld()
+	x.in.release(x.w)
 	x.t.Abort()
 }
 

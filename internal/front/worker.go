@@ -105,7 +105,6 @@ type Worker struct {
 	exchanges   reuse.List[exchange]
 	visits      reuse.List[visit]
 	records     reuse.List[AccessRecord] // These are the access log records.
-	uploads     reuse.List[upload]
 	subrequests reuse.List[subrequest]
 
 	compressor compressor
@@ -115,7 +114,8 @@ type Worker struct {
 	dateUnix int64
 
 	resumable *resume.Table
-	phases    map[*Route]*phase // These placeholder routes hold WebSockets during KAAZING's extended handshake.
+	wse       wseHandler
+	extended  extendedHandler
 
 	redirects    redirectRate
 	silent       atomic.Int32 // This counts the connections that have not sent a request yet.
@@ -165,15 +165,15 @@ func (w *Worker) Hold(hold bool) { w.holding.Store(hold) }
 // NewWorker returns the worker for l, the event loop with the given index.
 func NewWorker(l session.Loop, index int, o *Options) *Worker {
 	o.setDefaults()
-	w := &Worker{Worker: session.NewWorker(l, index, o.HeadTimeout), options: o, phases: make(map[*Route]*phase)}
+	w := &Worker{Worker: session.NewWorker(l, index, o.HeadTimeout), options: o}
 	w.Emulation = emulation.NewTable(w.Worker, o.strays)
 	w.Emulation.DetachTimeout, w.Emulation.BodyTimeout, w.Emulation.Logger = o.DetachTimeout, contentTimeout, o.Logger
 	w.name, w.resumable = []byte(o.Server), o.Resumable.NewTable(w.Worker)
 	w.exchanges = reuse.NewList(w.Reuse, maxIdleExchanges, (*exchange).reset)
 	w.visits = reuse.NewList(w.Reuse, maxIdleExchanges, (*visit).reset)
 	w.records = reuse.NewList(w.Reuse, maxIdleExchanges, func(s *AccessRecord) { *s = AccessRecord{} })
-	w.uploads = reuse.NewList(w.Reuse, maxIdleUploads, (*upload).reset)
 	w.subrequests = reuse.NewList(w.Reuse, maxIdleExchanges, (*subrequest).reset)
+	w.wse, w.extended = newWSEHandler(w), newExtendedHandler(w)
 	w.Reuse.OnPanic(w.resetScratch)
 	w.Reuse.AddScratch(&w.url, &w.text, &w.requestIDField, &w.asking.text, &w.answer.Location, &w.answer.SetCookie)
 	return w

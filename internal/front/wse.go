@@ -10,48 +10,111 @@ import (
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/httpproto/httpxe"
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/util/reuse"
 	"github.com/kzfast/kzfast/wsproto/wse"
 	"github.com/kzfast/kzfast/wsproto/wsx"
 )
 
-// emulation serves a request of KAAZING's WebSocket emulation (WSE), whose paths are below <accept>/;e/.
-func (x *exchange) emulation(req *request) outcome {
+// A wseHandler serves the requests of KAAZING's WebSocket emulation (WSE) on one event loop. Their paths are below
+// <accept>/;e/. A create request opens a session of package emulation. The client then receives messages in a streaming
+// response or a [longPoll], and sends them in an [upload].
+type wseHandler struct {
+	w       *Worker
+	uploads reuse.List[upload]
+}
+
+func newWSEHandler(w *Worker) wseHandler {
+	return wseHandler{w: w, uploads: reuse.NewList(w.Reuse, maxIdleUploads, (*upload).reset)}
+}
+
+// A wseConn is what a [wseHandler] needs of an HTTP connection.
+type wseConn interface {
+	streamer
+	uploadConn
+	queryBalancer(req *request, kind ClientKind, suffix []byte) *Answer
+	newLongPoll(d delivery) *longPoll
+}
+
+// A wseState is the part of an HTTP connection's state that belongs to WebSocket emulation. At most one of up and poll
+// is set.
+type wseState struct {
+	up      *upload              // The current request uploads messages.
+	poll    *longPoll            // The current request waits for messages.
+	session *emulation.WebSocket // The last request belonged to this session. It is nil after any other request.
+}
+
+// isActive reports whether an upload or a long poll is in progress.
+func (s *wseState) isActive() bool { return s.up != nil || s.poll != nil }
+
+// awaitsRequest reports whether the session of the last request still expects another one from its client.
+func (s *wseState) awaitsRequest() bool { return s.session != nil && s.session.AwaitsRequest() }
+
+// timeout passes the connection's timer to a long poll or a throttled upload. It reports false if there is neither.
+func (s *wseState) timeout() bool {
+	switch {
+	case s.poll != nil:
+		s.poll.Timeout()
+	case s.up != nil && s.up.IsThrottled():
+		if s.up.Wake() {
+			s.up.data(nil)
+		}
+	default:
+		return false
+	}
+	return true
+}
+
+// abort fails the request in progress and its session, because the connection is ending.
+func (s *wseState) abort() {
+	if p := s.poll; p != nil {
+		s.poll = nil
+		p.Abort()
+	}
+	if s.up != nil {
+		s.up.Abort(nil)
+		s.up.end()
+	}
+}
+
+// serve serves a request whose body has been buffered. That is any request but a plain upload; see
+// [wseHandler.upstream].
+func (h *wseHandler) serve(c wseConn, req *request) outcome {
 	req.form, req.purpose = formEmulated, forMessages
 	if req.target.Emulated.Kind == wse.Create {
 		req.setSessionPurpose()
 	}
-	x.w.inheritSessionOwners(req)
-	if then, ok := x.admit(req); !ok {
+	h.inheritSessionOwners(req)
+	if then, ok := c.admit(req); !ok {
 		return then
 	}
 	switch kind := req.target.Emulated.Kind; {
 	case req.route.Balancer != nil:
-		return x.emulationBalanced(req)
+		return h.balance(c, req)
 	case kind == wse.Create:
-		return x.create(req)
+		return h.create(c, req)
 	case kind == wse.Cookies && !req.route.Unbound.Load():
-		return x.cookiePreflight(req)
+		return h.cookiePreflight(req)
 	case kind == wse.Upstream:
-		return x.enveloped(req)
+		return h.enveloped(c, req)
 	case kind == wse.Downstream:
-		return x.downstream(req)
+		return h.downstream(c, req)
 	}
-	return x.fail(404, "")
+	return h.w.res.fail(404, "")
 }
 
-// emulationBalanced serves a WebSocket emulation request at a balancer. Only create requests and the cookie preflight
-// are redirected, because all others belong to a session on one member.
-func (x *exchange) emulationBalanced(req *request) outcome {
-	w := x.w
+// balance serves a WebSocket emulation request at a balancer. Only create requests and the cookie preflight are
+// redirected, because all others belong to a session on one member.
+func (h *wseHandler) balance(c wseConn, req *request) outcome {
+	w := h.w
 	switch req.target.Emulated.Kind {
 	case wse.Create:
 		w.url = wse.AppendCreateSuffix(w.url[:0], req.target.Emulated.Encoding)
 	case wse.Cookies:
 		w.url = append(w.url[:0], "/;e/cookies"...)
 	default:
-		return x.fail(404, "")
+		return w.res.fail(404, "")
 	}
-	return x.redirect(nameInHTTP, x.queryBalancer(req, ClientEmulated, w.url))
+	return w.res.redirect(nameInHTTP, c.queryBalancer(req, ClientEmulated, w.url))
 }
 
 // checkCreate validates the request that opens an emulated WebSocket, and stores its parameters in req (protocol.md
@@ -70,28 +133,28 @@ func (req *request) checkCreate() (refusal *http1.StatusError) {
 }
 
 // create opens an emulated WebSocket for a client that has passed the access checks.
-func (x *exchange) create(req *request) outcome {
+func (h *wseHandler) create(c wseConn, req *request) outcome {
 	route, offered := req.route, req.header("X-WebSocket-Protocol")
-	agreed, then := x.negotiateProtocol(req, offered)
+	agreed, then := c.negotiateProtocol(req, offered)
 	if agreed == nil {
 		return then
 	}
 	var granted wsx.Extensions
 	granted.Grant(wsx.Extensions{Idle: route.Options.Inactivity}, req.header("X-WebSocket-Extensions"))
 
-	s := x.w.Emulation.NewWebSocket(&route.Route, req.Client.RemoteAddr(), req.target.Emulated.Encoding, &req.createParams)
-	x.lastSession = s
-	s.Hold(&x.admission.claim)
-	x.respondCreated(s, req, route.Subprotocols.selected(req.Protocol, offered), granted)
-	x.w.res.Fields = route.Response.Apply(x.w.res.Fields, headers.Login{})
-	x.w.res.Cookies = appendCookies(agreed, x.w.res.Cookies)
+	s := h.w.Emulation.NewWebSocket(&route.Route, req.Client.RemoteAddr(), req.target.Emulated.Encoding, &req.createParams)
+	c.emulated().session = s
+	s.Hold(&req.admission.claim)
+	h.respondCreated(s, req, route.Subprotocols.selected(req.Protocol, offered), granted)
+	h.w.res.Fields = route.Response.Apply(h.w.res.Fields, headers.Login{})
+	h.w.res.Cookies = appendCookies(agreed, h.w.res.Cookies)
 	s.Open(&req.Request, granted.Idle > 0)
 	return answered
 }
 
 // respondCreated prepares the 201 response that tells the client the upstream and downstream URLs of its session.
-func (x *exchange) respondCreated(s *emulation.WebSocket, req *request, protocol string, granted wsx.Extensions) {
-	w := x.w
+func (h *wseHandler) respondCreated(s *emulation.WebSocket, req *request, protocol string, granted wsx.Extensions) {
+	w := h.w
 	w.url = appendBase(w.url[:0], req)
 	w.text = wse.AppendCreateBody(w.text[:0], w.url, req.target.Emulated.Encoding, &s.ID, req.Head.RawQuery)
 	if idle := granted.AppendIdle(nil); len(idle) > 0 {
@@ -102,23 +165,23 @@ func (x *exchange) respondCreated(s *emulation.WebSocket, req *request, protocol
 }
 
 // refuseWSE prepares the error response for a request that violates the WebSocket emulation protocol (protocol.md §6).
-func (x *exchange) refuseWSE(err error) outcome {
+func (r *response) refuseWSE(err error) outcome {
 	e := &http1.StatusError{Status: 500}
 	errors.As(err, &e)
-	wse.Refuse(&x.w.res.Reply, e)
+	wse.Refuse(&r.Reply, e)
 	return answered
 }
 
 // sessionOf returns the emulated WebSocket that an upstream or downstream request names, or nil.
-func (w *Worker) sessionOf(req *request) *emulation.WebSocket {
-	return w.Emulation.WebSocket(&req.target.Emulated, &req.route.Route)
+func (h *wseHandler) sessionOf(req *request) *emulation.WebSocket {
+	return h.w.Emulation.WebSocket(&req.target.Emulated, &req.route.Route)
 }
 
 // inheritSessionOwners makes a request of an emulated WebSocket pass the access rules of all routes that the session's
 // original URL could match (see owners.go).
-func (w *Worker) inheritSessionOwners(req *request) {
-	if s := w.sessionOf(req); s != nil {
-		req.owners = w.ownersOf(s)
+func (h *wseHandler) inheritSessionOwners(req *request) {
+	if s := h.sessionOf(req); s != nil {
+		req.owners = h.w.ownersOf(s)
 	}
 }
 
@@ -126,46 +189,31 @@ func (req *request) emulatedHead() *emulation.Request {
 	return &emulation.Request{Method: req.Method, IsHead: req.isHead, Sequence: req.header("X-Sequence-No"), Params: &req.target.Params}
 }
 
-// A pendingRequest is an unanswered HTTP request of an emulated WebSocket: a long poll or an upload.
-type pendingRequest struct {
-	x *exchange
-	delivery
-}
-
-// Conn returns the connection on which the request has arrived.
-func (r *pendingRequest) Conn() session.Transport { return r.x.t }
-
-// Keep returns the request's snapshot for a binary upgrade, and reports whether the new process can take over its
-// connection.
-func (r *pendingRequest) Keep(p session.Passage) (session.KeptRequest, bool) {
-	return r.x.snapshotRequest(&r.delivery, p)
-}
-
 // downstream serves the request on which the client of an emulated WebSocket receives messages (protocol.md §6.5).
-func (x *exchange) downstream(req *request) outcome {
-	s := x.w.sessionOf(req)
+func (h *wseHandler) downstream(c wseConn, req *request) outcome {
+	s := h.sessionOf(req)
 	if s == nil {
-		return x.refuseWSE(wse.ErrGone)
+		return h.w.res.refuseWSE(wse.ErrGone)
 	}
 	polls := req.target.Params.Proxy || strings.EqualFold(string(req.header("X-Kaazing-Proxy-Buffering")), "on")
 	if err := s.CheckDownstream(req.emulatedHead(), polls); err != nil {
-		return x.refuseWSE(err)
+		return h.w.res.refuseWSE(err)
 	}
-	x.lastSession = s
+	c.emulated().session = s
 	if req.target.Params.Proxy && !req.target.Params.SameScheme && req.route.SecureURL != "" {
-		return x.redirectToTLS(req)
+		return h.redirectToTLS(req)
 	}
 	s.Supersede(req.target.Params.Heartbeat)
 	if polls {
-		return x.longPoll(s, req)
+		return h.longPoll(c, s, req)
 	}
-	return x.stream(s, req)
+	return h.stream(c, s, req)
 }
 
 // redirectToTLS redirects a client behind a buffering proxy to the service's TLS address, where the proxy cannot buffer
 // the stream. The request's sequence number stays consumed.
-func (x *exchange) redirectToTLS(req *request) outcome {
-	w := x.w
+func (h *wseHandler) redirectToTLS(req *request) outcome {
+	w := h.w
 	w.url = append(w.url[:0], req.route.SecureURL...)
 	w.url = wse.AppendDataPath(bytes.TrimSuffix(w.url, []byte{'/'}), wse.Downstream, req.target.Emulated.Encoding, &req.target.Emulated.ID)
 	w.url = wse.AppendQuery(w.url, req.Head.RawQuery)
@@ -177,47 +225,54 @@ func (x *exchange) redirectToTLS(req *request) outcome {
 
 // stream starts the long-lived HTTP response that carries messages to the client of the emulated WebSocket s, and hands
 // the connection over to s.
-func (x *exchange) stream(s *emulation.WebSocket, req *request) outcome {
-	w, p := x.w, req.streamParams()
+func (h *wseHandler) stream(c streamer, s *emulation.WebSocket, req *request) outcome {
+	w, p := h.w, req.streamParams()
 	if req.via != httpxe.Plain {
 		p.BlockPadding = 0
 	}
 	s.StreamHead(&w.res.Reply, &p)
 	w.Out = w.Out[:0]
 	w.render()
-	s.Stream(x.t, &p, req.route.Strict, func(n int) { x.release(req, n, false) })
+	s.Stream(req.Client, &p, req.route.Strict, func(n int) { c.release(req, n, false) })
 	return ended
 }
 
-// release logs the response, of which n bytes have been sent, and recycles the exchange, because a session has taken
-// over the connection.
-func (x *exchange) release(req *request, n int, beginsSession bool) {
-	x.served(req.delivery, x.w.res.Status, n, beginsSession)
-	x.recycle()
-}
-
-// A longPoll is a downstream request that waits until its emulated WebSocket has a message for the client.
-type longPoll struct {
-	emulation.Poll
-	pendingRequest
-}
-
-func (x *exchange) longPoll(s *emulation.WebSocket, req *request) outcome {
-	p := &longPoll{pendingRequest: pendingRequest{x, *req.delivery}}
+// longPoll answers a downstream request with the queued messages of s, or makes it wait for the next one.
+func (h *wseHandler) longPoll(c wseConn, s *emulation.WebSocket, req *request) outcome {
+	p := c.newLongPoll(*req.delivery)
 	if !p.Begin(s, p, new(req.streamParams())) {
-		p.Fill(&x.w.res.Reply)
+		p.Fill(&h.w.res.Reply)
 		return answered
 	}
 	p.own()
-	x.poll = p
+	c.emulated().poll = p
 	return waits
+}
+
+// A longPoll is a downstream request that waits until its emulated WebSocket has a message for the client. The session
+// sees it as an [emulation.Pending].
+type longPoll struct {
+	emulation.Poll
+	delivery
+	x *exchange // An interface would put the poll of each idle client into a larger size class.
+}
+
+func (x *exchange) newLongPoll(d delivery) *longPoll { return &longPoll{delivery: d, x: x} }
+
+// Conn returns the connection on which the request has arrived.
+func (p *longPoll) Conn() session.Transport { return p.x.t }
+
+// Keep returns the request's snapshot for a binary upgrade, and reports whether the new process can take over its
+// connection.
+func (p *longPoll) Keep(to session.Passage) (session.KeptRequest, bool) {
+	return p.x.snapshotRequest(&p.delivery, to)
 }
 
 // Resume responds to the waiting long poll. It saves and restores the worker's shared response object, which another
 // request may be using.
 func (p *longPoll) Resume() {
 	x, w := p.x, p.x.w
-	x.poll = nil
+	x.wse.poll = nil
 	other := w.res
 	w.res = response{delivery: p.delivery}
 	p.Fill(&w.res.Reply)
@@ -226,19 +281,4 @@ func (p *longPoll) Resume() {
 	if goesOn {
 		x.unpark()
 	}
-}
-
-// unpark resumes reading after a long poll has been answered, and serves any pipelined requests.
-func (x *exchange) unpark() {
-	x.t.SetTimeout(x.idleTimeout())
-	if x.held == nil {
-		return
-	}
-	x.t.Resume()
-	gen := x.gen
-	x.w.Loop.Post(func() {
-		if x.gen == gen && x.poll == nil && x.up == nil && x.held != nil {
-			x.Data(nil)
-		}
-	})
 }

@@ -4,17 +4,35 @@ import (
 	"github.com/kzfast/kzfast/internal/emulation"
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/httpproto/httpxe"
+	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/util/buffers"
 	"github.com/kzfast/kzfast/internal/util/reuse"
 	"github.com/kzfast/kzfast/wsproto/wse"
 )
 
-// An upload is an HTTP request whose body carries the client's messages of an emulated WebSocket. The worker reuses it.
+// An upload is an HTTP request whose body carries the client's messages of an emulated WebSocket. The session sees it
+// as an [emulation.Pending]. The [wseHandler] reuses it.
 type upload struct {
 	emulation.Upload
-	pendingRequest
+	delivery
+	h     *wseHandler
+	conn  uploadConn
+	t     session.Transport
 	owned bool // The response settings have been copied, and no longer point into the read buffer.
 	mark  reuse.Mark
+}
+
+// An uploadConn is what an [upload] needs of its HTTP connection: to read a body that does not arrive at once, to
+// respond, and to go on with the next request.
+type uploadConn interface {
+	emulated() *wseState
+	buffered() *inputBuffer
+	generation() uint32
+	proceed(r *http1.Request)
+	finishBody(next int)
+	answer() bool
+	serveRequests(p []byte)
+	snapshotRequest(d *delivery, p session.Passage) (session.KeptRequest, bool)
 }
 
 // maxIdleUploads bounds a worker's free list of uploads.
@@ -22,115 +40,126 @@ const maxIdleUploads = 64
 
 func (u *upload) reset() {
 	u.Reset()
-	u.pendingRequest, u.owned = pendingRequest{}, false
+	u.delivery, u.h, u.conn, u.t, u.owned = delivery{}, nil, nil, nil, false
 }
 
 // upstream starts serving a request with which the client of an emulated WebSocket sends messages.
-func (x *exchange) upstream(req *request) outcome {
+func (h *wseHandler) upstream(c wseConn, req *request) outcome {
 	req.form, req.purpose = formEmulated, forMessages
-	x.w.inheritSessionOwners(req)
-	if then, ok := x.admit(req); !ok {
+	h.inheritSessionOwners(req)
+	if then, ok := c.admit(req); !ok {
 		return then
 	}
-	if err := x.beginUpload(req, http1.BodyOf(req.Head)); err != nil {
+	u, err := h.beginUpload(c, req, http1.BodyOf(req.Head))
+	if err != nil {
 		req.close = req.close || req.Head.HasBody()
-		return x.refuseWSE(err)
+		return h.w.res.refuseWSE(err)
 	}
-	if x.up.Stall() {
-		x.up.own()
-		x.keepBytes(req.early())
+	if u.Stall() {
+		u.own()
+		c.buffered().set(req.early())
 		return waits
 	}
 	if len(req.early()) == 0 {
-		x.proceed(req.Head)
+		c.proceed(req.Head)
 	}
-	return x.receive(req.raw, req.headLen)
+	headLen := req.headLen
+	n, isComplete, then := u.receive(req.early())
+	if isComplete {
+		c.finishBody(headLen + n)
+	}
+	return then
 }
 
 // enveloped serves an upload of emulated WebSocket messages whose HTTP request was wrapped in the body of another
 // request.
-func (x *exchange) enveloped(req *request) outcome {
-	if err := x.beginUpload(req, http1.Body{Left: int64(len(req.body))}); err != nil {
-		return x.refuseWSE(err)
+func (h *wseHandler) enveloped(c uploadConn, req *request) outcome {
+	u, err := h.beginUpload(c, req, http1.Body{Left: int64(len(req.body))})
+	if err != nil {
+		return h.w.res.refuseWSE(err)
 	}
-	next := x.next
-	then := x.receive(req.body, 0)
-	x.next = next
+	_, _, then := u.receive(req.body)
 	return then
 }
 
 // isBeyondLimit reports whether the emulated WebSocket that req uploads to is over its rate limit, so that req has to
 // be delayed.
-func (w *Worker) isBeyondLimit(req *request) bool {
-	s := w.sessionOf(req)
+func (h *wseHandler) isBeyondLimit(req *request) bool {
+	s := h.sessionOf(req)
 	return s != nil && s.DelaysEnvelope()
 }
 
 // beginUpload starts reading a request body that carries messages of an emulated WebSocket. It returns an error if the
 // session refuses the upload.
-func (x *exchange) beginUpload(req *request, b http1.Body) error {
-	s := x.w.sessionOf(req)
+func (h *wseHandler) beginUpload(c uploadConn, req *request, b http1.Body) (*upload, error) {
+	s := h.sessionOf(req)
 	if s != nil {
 		if err := s.CheckUpstream(req.emulatedHead()); err != nil {
-			return err
+			return nil, err
 		}
-	} else if !x.w.Emulation.HasExpired(&req.target.Emulated.ID) {
-		return wse.ErrGone
+	} else if !h.w.Emulation.HasExpired(&req.target.Emulated.ID) {
+		return nil, wse.ErrGone
 	}
-	u, mark := x.w.uploads.Get()
-	u.pendingRequest, u.mark = pendingRequest{x, *req.delivery}, mark
-	u.Begin(x.w.Emulation, s, u, b, req.contentType(), req.via == httpxe.Enveloped)
-	x.up, x.lastSession = u, s
-	return nil
+	u, mark := h.uploads.Get()
+	u.delivery, u.h, u.conn, u.t, u.mark = *req.delivery, h, c, req.Client, mark
+	u.Begin(h.w.Emulation, s, u, b, req.contentType(), req.via == httpxe.Enveloped)
+	state := c.emulated()
+	state.up, state.session = u, s
+	return u, nil
 }
 
-// receive passes the body bytes in p[at:] to the upload, and prepares the response if the body ends or is invalid.
-func (x *exchange) receive(p []byte, at int) outcome {
-	u := x.up
-	n, isComplete, err := u.Receive(p[at:])
-	at += n
+// receive passes the body bytes in p to the session, and returns how many it has consumed. If the body is complete or
+// invalid, it prepares the response and frees u. Otherwise it buffers the rest of p.
+func (u *upload) receive(p []byte) (n int, isComplete bool, then outcome) {
+	w := u.h.w
+	n, isComplete, err := u.Receive(p)
 	switch {
 	case err != nil:
-		x.w.res.begin(u.delivery)
-		x.w.res.close = true
+		w.res.begin(u.delivery)
+		w.res.close = true
 		u.Abort(err)
-		x.endUpload()
-		return x.refuseWSE(err)
+		u.end()
+		return n, false, w.res.refuseWSE(err)
 	case isComplete:
-		x.next, x.bodyUnread = int32(at), false
-		x.w.res.begin(u.delivery)
-		x.endUpload()
-		wse.Accepted(&x.w.res.Reply)
-		return answered
+		w.res.begin(u.delivery)
+		u.end()
+		wse.Accepted(&w.res.Reply)
+		return n, true, answered
 	}
 	u.own()
-	if at < len(p) {
-		x.keepBytes(p[at:])
+	if in := u.conn.buffered(); n < len(p) {
+		in.set(p[n:])
 	} else {
-		x.releaseHeld()
+		in.release(w)
 	}
-	return waits
+	return n, false, waits
 }
 
-// endUpload closes the current upload and frees it for reuse.
-func (x *exchange) endUpload() {
-	u := x.up
-	x.up = nil
+// end detaches u from its connection and its session, and frees it for reuse.
+func (u *upload) end() {
+	u.conn.emulated().up = nil
 	u.Close()
-	x.w.uploads.Put(u, u.mark)
+	u.h.uploads.Put(u, u.mark)
 }
 
-// continueUpload handles p, further bytes from a client that is uploading messages of an emulated WebSocket.
-func (x *exchange) continueUpload(p []byte) {
-	if x.held != nil {
-		p = buffers.Append(x.held, p).B
+// data handles p, further bytes from the client. After the end of the body it responds, and has the connection serve
+// any pipelined requests.
+func (u *upload) data(p []byte) {
+	c := u.conn // receive may free u.
+	in := c.buffered()
+	if !in.isEmpty() {
+		p = buffers.Append(in.buf, p).B
 	}
-	if x.up.Stall() {
-		x.keepBytes(p)
+	if u.Stall() {
+		in.set(p)
 		return
 	}
-	if x.receive(p, 0) == answered && x.answer() {
-		x.serveRequests(p[x.next:])
+	n, isComplete, then := u.receive(p)
+	if isComplete {
+		c.finishBody(n)
+	}
+	if then == answered && c.answer() {
+		c.serveRequests(p[n:])
 	}
 }
 
@@ -142,15 +171,24 @@ func (u *upload) own() {
 	}
 }
 
+// Conn returns the connection on which the request has arrived.
+func (u *upload) Conn() session.Transport { return u.t }
+
+// Keep returns the request's snapshot for a binary upgrade, and reports whether the new process can take over its
+// connection.
+func (u *upload) Keep(p session.Passage) (session.KeptRequest, bool) {
+	return u.conn.snapshotRequest(&u.delivery, p)
+}
+
 // Resume continues a paused upload, by scheduling its buffered body bytes to be processed on the event loop.
 func (u *upload) Resume() {
-	x, gen := u.x, u.x.gen
-	if x.held == nil {
+	c, gen := u.conn, u.conn.generation()
+	if c.buffered().isEmpty() {
 		return
 	}
-	x.w.Loop.Post(func() {
-		if x.gen == gen && x.up != nil && x.held != nil {
-			x.continueUpload(nil)
+	u.h.w.Loop.Post(func() {
+		if up := c.emulated().up; c.generation() == gen && up != nil && !c.buffered().isEmpty() {
+			up.data(nil)
 		}
 	})
 }
