@@ -215,7 +215,7 @@ func (x *Carried) deliver(p []byte) {
 	defer l.isolated(l.current)
 	l.portOf(c).bytesIn += int64(len(p))
 	if c.flags&flagClosing != 0 {
-		c.discarded(len(p))
+		c.discarded(p)
 	} else {
 		l.current = c
 		c.handler.Data(p)

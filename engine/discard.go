@@ -2,6 +2,11 @@
 
 package engine
 
+import (
+	"errors"
+	"io"
+)
+
 // A closing conn reads and discards its peer's input, because many clients read their response only once they have sent the
 // whole request, and unread input would turn our FIN into a reset. Discarding is paced, so that a peer which never stops
 // costs little: a conn that has used its quota is paused until the next tick.
@@ -22,25 +27,75 @@ type discardPacer struct {
 
 // A Discarder is a [Handler] whose peer has no reason to send much to a closing conn.
 type Discarder interface {
-	// Discarded is told of n bytes that were discarded. If it reports false, the conn is reset.
-	Discarded(n int) (goOn bool)
+	// Discarded is lent bytes that were discarded. If it reports false, the conn is reset. Over TLS, a [Lingerer] gets only
+	// application data, or nil for input that cannot be decrypted. Any other handler gets the ciphertext.
+	Discarded(p []byte) (goOn bool)
 }
 
-// discarded notes input that has come after Close.
-func (c *Conn) discarded(n int) {
-	isFarewell := c.flags&flagHeard == 0 && n < minDiscardCharge // such as a Close frame or a close_notify
-	isCloseNotify := c.mayBeCloseNotify(n)
+// discarded notes input that has come after Close. It may overwrite p.
+func (c *Conn) discarded(p []byte) {
+	isFarewell := c.flags&flagHeard == 0 && len(p) < minDiscardCharge // such as a Close frame or a close_notify
 	c.flags |= flagHeard
-	if isCloseNotify {
-		return
+	t, isTLS := c.handler.(*TLS)
+	switch _, isStream := c.lingerTime(); {
+	case !isTLS || !isStream:
+		c.refuse(p)
+	case t.ours():
+		t.discardRecords(p)
+	default:
+		t.discardWithLibrary(p)
 	}
-	if h, ok := c.topHandler().(Discarder); ok && !h.Discarded(n) {
+	if !isFarewell && c.flags&flagDead == 0 {
+		c.Loop().paceDiscarding(c, max(len(p), minDiscardCharge))
+	}
+}
+
+// refuse tells the handler of a closing conn that the peer has sent data.
+func (c *Conn) refuse(data []byte) {
+	if h, ok := c.topHandler().(Discarder); ok && !h.Discarded(data) {
 		c.fail(nil)
 		return
 	}
 	c.refuseInput(c.Loop())
-	if !isFarewell {
-		c.Loop().paceDiscarding(c, max(n, minDiscardCharge))
+}
+
+// discardRecords decrypts the input of a closing conn, because only a record's content tells data from a close_notify.
+func (t *TLS) discardRecords(p []byte) {
+	l := t.c.Loop()
+	if k := t.part; k != nil {
+		if t.extendPart(p) {
+			return
+		}
+		p, t.part = l.join(k, p), nil
+		defer l.dropPart(k)
+	}
+	data, rest, err := t.records.open(&l.keysOf(t).rx, p)
+	if err == nil && len(rest) > 0 {
+		t.part = l.keepPart(rest)
+	}
+	if len(data) > 0 || err != nil && err != io.EOF {
+		t.c.refuse(data)
+	}
+}
+
+// discardWithLibrary is discardRecords for a conn whose record layer is that of crypto/tls.
+func (t *TLS) discardWithLibrary(p []byte) {
+	if t.lib.meet != nil { // the handshake has not finished
+		t.c.refuse(nil)
+		return
+	}
+	t.lib.add(p)
+	data := t.c.Loop().decrypted(t.c)
+	var err error
+	for err == nil && t.c.flags&flagDead == 0 {
+		var n int
+		if n, err = t.lib.conn.Read(data); n > 0 {
+			t.c.refuse(data[:n])
+		}
+	}
+	t.lib.in, t.lib.lent = nil, false // crypto/tls has copied what it still needs
+	if err != nil && err != io.EOF && !errors.As(err, new(wouldBlock)) {
+		t.c.refuse(nil)
 	}
 }
 

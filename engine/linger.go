@@ -41,18 +41,3 @@ func (c *Conn) delaysReset(l *Loop) bool {
 	}
 	return now-l.lingering[c] < d
 }
-
-// maxAlertBytes is the size of an encrypted TLS alert with the largest padding and MAC of our cipher suites.
-const maxAlertBytes = 69
-
-// mayBeCloseNotify reports whether n bytes, the first input of a closing conn, may be only the end of its TLS.
-func (c *Conn) mayBeCloseNotify(n int) bool {
-	t, ok := c.handler.(*TLS)
-	switch {
-	case !ok || c.flags&flagHeard != 0:
-		return false
-	case t.ours():
-		return n == t.alertLen()
-	}
-	return n <= maxAlertBytes
-}

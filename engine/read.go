@@ -86,7 +86,7 @@ func (l *Loop) readUpTo(c *Conn, size int) int {
 	case n > 0:
 		l.portOf(c).bytesIn += int64(n)
 		if c.flags&flagClosing != 0 {
-			c.discarded(n)
+			c.discarded(l.buf[:n])
 			return n
 		}
 		if n >= minSplice {

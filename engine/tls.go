@@ -53,8 +53,7 @@ func (t *TLS) open(p []byte) {
 	}
 	l := t.c.Loop()
 	if k := t.part; k != nil {
-		if n, _ := t.recordLen(k.b); len(k.b) >= recordHead && len(k.b)+len(p) < n {
-			k.b = append(k.b, p...)
+		if t.extendPart(p) {
 			return
 		}
 		p = l.join(k, p)
@@ -83,6 +82,16 @@ func (t *TLS) open(p []byte) {
 	if err != nil {
 		t.end(err)
 	}
+}
+
+// extendPart appends p to the record that has come in part, and reports true, if that does not complete it.
+func (t *TLS) extendPart(p []byte) bool {
+	k := t.part
+	if n, _ := t.recordLen(k.b); len(k.b) < recordHead || len(k.b)+len(p) >= n {
+		return false
+	}
+	k.b = append(k.b, p...)
+	return true
 }
 
 // logFlood logs that t is closed for its KeyUpdates or warnings, at most once a second for each loop.

@@ -33,12 +33,17 @@ func startPostgres(t *testing.T, paths map[string]string) *postgres {
 	must(t, err)
 	t.Cleanup(func() { os.RemoveAll(dir) })
 
+	keystore, _ := harness.MakeCertificate(t, "postgres.test")
+	key := filepath.Join(dir, "server.pem")
+	must(t, os.WriteFile(key, harness.ReadFile(t, keystore), 0o600))
+
 	// PostgreSQL refuses to run as root.
 	var owner *syscall.Credential
 	if os.Getuid() == 0 {
 		const nobody = 65534
 		owner = &syscall.Credential{Uid: nobody, Gid: nobody}
 		must(t, os.Chown(dir, nobody, nobody))
+		must(t, os.Chown(key, nobody, nobody))
 	}
 	asOwner := func(cmd *exec.Cmd) { cmd.SysProcAttr.Credential = owner }
 
@@ -48,7 +53,8 @@ func startPostgres(t *testing.T, paths map[string]string) *postgres {
 	}
 	p := &postgres{host: harness.FreeNetwork(t) + ".1", port: strconv.Itoa(harness.FreePort())}
 	server := harness.StartWith(t, dir, "postgres", asOwner, paths["postgres"], "-D", "data", "-h", p.host, "-p", p.port,
-		"--unix_socket_directories=", "--fsync=off", "--autovacuum=off", "--jit=off", "--max_connections=200")
+		"--unix_socket_directories=", "--fsync=off", "--autovacuum=off", "--jit=off", "--max_connections=200",
+		"--ssl=on", "--ssl_cert_file="+key, "--ssl_key_file="+key)
 	t.Cleanup(func() {
 		// Unlike SIGKILL, this ends the server's children and frees its shared memory.
 		server.Signal(syscall.SIGQUIT)

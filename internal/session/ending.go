@@ -89,7 +89,7 @@ func (e *Entry) Note(n Ending) {
 
 // MarkIncomplete notes, once, that the session ends with messages that were not delivered.
 func (e *Entry) MarkIncomplete() {
-	if e.Tally.Route != nil && e.index != linked && e.marks == 0 {
+	if e.Tally.Route != nil && e.index != linked && e.marks&(told|incomplete) == 0 {
 		e.marks |= incomplete
 		e.Tally.Incomplete++
 	}

@@ -31,6 +31,7 @@ type marks uint8
 const (
 	told       marks = 1 << iota // the service knows that it is over
 	incomplete                   // see [Entry.MarkIncomplete]
+	lostRecord                   // see [Entry.MarkLost]
 )
 
 func (e *Entry) IsReported() bool { return e.marks&told != 0 }

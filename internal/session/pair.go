@@ -62,8 +62,8 @@ type ByteStream interface {
 	// Cut ends both directions: with a reset if a FIN could make the data look complete. A side that is a WebSocket
 	// gets the code. Cut reports false if the stream is ending already.
 	Cut(code wsproto.Code, reason string) bool
-	// CountBytes records n bytes that the side from has sent. CheckTransfer and Cut judge the stream by them.
-	CountBytes(from Channel, n int)
+	// CountSpliced records n bytes that the kernel has moved from the side from. CheckTransfer and Cut judge the stream by them.
+	CountSpliced(from Channel, n int)
 	// MarkChainedToTCP records that the backend is a gateway whose own backend speaks TCP.
 	MarkChainedToTCP()
 	// IsChainedToTCP reports whether the backend is another gateway, which forwards the stream to a TCP server.

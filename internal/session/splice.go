@@ -24,7 +24,8 @@ func (s *Stream) Splice(fd int) int {
 		to.CountOut(message, 1)
 		noteBulk(s, moved)
 		to.sentAt = s.Worker().Ticks()
-		r.ByteStream().CountBytes(s, moved)
+		to.tail.add(nil, to.t.HasEOF())
+		r.ByteStream().CountSpliced(s, moved)
 	}
 	r.Forwarded(s)
 	return moved

@@ -23,9 +23,7 @@ type Stream struct {
 	sentAt uint32 // the tick at which bytes were last sent to the peer, or seen on their way to it
 	bulkAt uint32 // the tick of the latest read of MinBacklogRead bytes or more
 	linger lingerState
-
-	// wasLastWriteAlert says that the latest write had the size of a TLS close_notify.
-	wasLastWriteAlert bool
+	tail   writeTail
 }
 
 // MaxDatagram is the largest UDP payload over IPv4, in bytes.
@@ -177,7 +175,7 @@ func (s *Stream) SendFrame(f *wsproto.Frame) {
 	switch {
 	case f.Op.Control():
 	case s.closing != nil:
-		s.MarkIncomplete()
+		s.MarkLost(f.Data)
 	case s.message != nil:
 		s.Sent(f)
 		if p, _, whole := s.message.Add(f); whole || len(p) >= MaxDatagram {
@@ -188,7 +186,8 @@ func (s *Stream) SendFrame(f *wsproto.Frame) {
 		}
 	case len(f.Data) > 0:
 		s.Sent(f)
-		s.sentAt, s.wasLastWriteAlert = s.Worker().Ticks(), isAlertSize(len(f.Data))
+		s.sentAt = s.Worker().Ticks()
+		s.tail.add(f.Data, s.t.HasEOF())
 		s.Worker().WritePayload(s.t, f.Data)
 	}
 }

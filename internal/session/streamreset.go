@@ -57,14 +57,7 @@ func hasLostOutput(s *Stream) bool {
 	if s.Failure() == BrokenOff {
 		return s.t.Over()
 	}
-	return s.Failure() == WriteRefused && !s.wasLastWriteAlert
-}
-
-// isAlertSize reports whether a write of n bytes may be an encrypted TLS alert. With TLS passthrough, a close_notify often
-// arrives after its recipient has disconnected, and should not be logged as lost data.
-func isAlertSize(n int) bool {
-	const tls13, tls12GCM, tls12ChaCha = 24, 31, 23
-	return n == tls13 || n == tls12GCM || n == tls12ChaCha
+	return s.Failure() == WriteRefused && !s.tail.isOneRecord
 }
 
 // PassFailure resets the other side of a stream that has failed. The reset follows the bytes of the failed side, and its
@@ -74,7 +67,7 @@ func PassFailure(failed, other *Stream) {
 		other.HalfClose()
 	}
 	if hasLostOutput(failed) {
-		other.Discarded(0)
+		other.Discarded(nil)
 	}
 	other.Close(wsproto.CodeAbnormal, "")
 }
@@ -95,7 +88,7 @@ func reset(s *Stream) {
 	case s.Side() == BackendSide && s.linger == lingerUndecided:
 		s.linger = lingerOff
 	case s.Side() == ClientSide && hasRecentBulk:
-		s.Discarded(0)
+		s.Discarded(nil)
 	}
 	s.t.CloseWithReset()
 }
@@ -111,11 +104,11 @@ func (s *Stream) Cut(withReset bool) {
 	s.t.CloseFast()
 }
 
-// Discarded records that n bytes from the peer were dropped after the close. It always reports true, which lets the
-// connection stay open.
-func (s *Stream) Discarded(n int) bool {
-	if s.Side() == ClientSide && !isAlertSize(n) {
-		s.MarkIncomplete()
+// Discarded records that data from the peer was dropped after the close. p is that data, or nil if it is unknown. It
+// always reports true, which lets the connection stay open.
+func (s *Stream) Discarded(p []byte) bool {
+	if s.Side() == ClientSide {
+		s.MarkLost(p)
 	}
 	switch {
 	case s.linger != lingerUndecided:

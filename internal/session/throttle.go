@@ -302,9 +302,9 @@ func (t *Throttle) Abort() { t.drop(); t.Transport.Abort() }
 func (t *Throttle) CloseWrite() bool { return t.Transport.CloseWrite() }
 
 // Discarded tells the handler of bytes that have come after Close, and reports whether the connection may stay.
-func (t *Throttle) Discarded(n int) bool {
-	h, ok := t.Handler.(interface{ Discarded(int) bool })
-	return !ok || h.Discarded(n)
+func (t *Throttle) Discarded(p []byte) bool {
+	h, ok := t.Handler.(interface{ Discarded([]byte) bool })
+	return !ok || h.Discarded(p)
 }
 
 // LingerTime implements engine.Lingerer by asking the handler, if that has the method.

@@ -13,8 +13,9 @@ import (
 //  2. Once a write has failed, the writer is reset; see [session.PassFailure].
 //  3. A drain ends both directions together, and never lets a cut look complete; see [byteStream.Cut].
 type byteStream struct {
-	p       *pair
-	traffic trafficMeter
+	p        *pair
+	traffic  trafficMeter
+	shutdown tlsShutdown
 	// closeEndsRequest says that the client has closed during a transfer, or right after its last bytes as "nc -N" does.
 	// The rest may be queued at another gateway, and the reply may take long. A client that closes later has probably died.
 	closeEndsRequest bool
@@ -47,9 +48,15 @@ func (p *pair) ByteStream() session.ByteStream {
 	return nil
 }
 
-// CountBytes records n bytes that were read from the side from, so that a drain can tell the [streamState].
-func (s *byteStream) CountBytes(from session.Channel, n int) {
-	s.traffic.add(s.p.w.Ticks(), n, from == s.p.near)
+// CountSpliced implements [session.ByteStream].
+func (s *byteStream) CountSpliced(from session.Channel, n int) { s.count(from, n, nil) }
+
+// count records n bytes that were read from the side from, so that a drain can tell the [streamState]. data has these
+// bytes, or is nil.
+func (s *byteStream) count(from session.Channel, n int, data []byte) {
+	now, fromClient := s.p.w.Ticks(), from == s.p.near
+	s.traffic.add(now, n, fromClient)
+	s.shutdown.add(now, data, fromClient)
 }
 
 func (s *byteStream) isOpen() bool { return s.p.near != nil && !s.p.isCutOff() }

@@ -174,7 +174,7 @@ func TestResetDuringADialDoesNotLingerForAGreeting(t *testing.T) {
 	far.Connect()
 	wantEnd(t, "backend", far, "reset")
 	backend := far.Handler.(*session.Stream)
-	backend.Discarded(len("220 ready\r\n"))
+	backend.Discarded([]byte("220 ready\r\n"))
 	if linger, _ := backend.LingerTime(); linger != 0 {
 		t.Errorf("the reset waits for %v", linger)
 	}

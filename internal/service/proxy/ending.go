@@ -104,6 +104,9 @@ func (p *pair) recordEnd(code wsproto.Code, cause error) {
 	if ticket == 0 || p.near == nil || p.hasClientClosed() || p.isCutOff() {
 		return
 	}
+	if p.end.byteStream().isTLSShutdown(cause) {
+		code, cause = wsproto.CodeNormal, nil
+	}
 	// A TCP backend has closed normally after an exchange of data.
 	hasReplied := errors.Is(cause, io.EOF) && p.sawData && code != wsproto.CodeAbnormal
 	if cause != nil && !hasReplied {

@@ -121,7 +121,7 @@ func (p *pair) adopt(r *spare) {
 func (p *pair) Frame(ch session.Channel, f *wsproto.Frame) {
 	p.sawData = true
 	if s := p.end.byteStream(); s != nil {
-		s.CountBytes(ch, len(f.Data))
+		s.count(ch, len(f.Data), f.Data)
 	}
 	if ch == p.near {
 		p.fromClient(f)

@@ -295,16 +295,21 @@ func (t *teardown) onBackendClosed(far session.Dialed, frame closeFrame) {
 	if isBytes(far) && far.IsIncomplete() {
 		session.MarkIncomplete(p.near)
 	}
-	end := frame
+	end, isTLSShutdown := frame, t.stream.isTLSShutdown(cause)
 	switch {
 	case isAnswer && cause != nil:
-		session.MarkIncomplete(p.near)
+		if !isTLSShutdown {
+			session.MarkIncomplete(p.near)
+		}
 		frame = closeFrame{code: wsproto.CodeAbnormal}
 	case isAnswer:
 		frame.code = p.closeCode(frame.code)
 	case cause == nil || isHalfClosed(p, far):
 		session.BackendEnded(p.near, nil)
 		frame.code = p.closeCode(frame.code)
+	case isTLSShutdown:
+		session.BackendEnded(p.near, nil)
+		frame = p.s.endingFor(cause, true, p.vendor)
 	default:
 		p.countLoss(cause, true)
 		frame = p.s.endingFor(cause, true, p.vendor)

@@ -277,7 +277,7 @@ func (s *Conn) readWhileClosing(n int) bool {
 		s.t.Pause() // Nothing may follow a Close frame.
 		return false
 	}
-	if c.Discards && !s.t.Sending() && !s.Discarded(n) {
+	if c.Discards && !s.t.Sending() && !s.countDiscarded(n) {
 		s.lose(nil)
 		s.t.CloseFast()
 		return false
@@ -287,10 +287,12 @@ func (s *Conn) readWhileClosing(n int) bool {
 
 var errDiscarded = &wsproto.CloseError{Code: wsproto.CodePolicyViolation, Err: errors.New("too much input after the end of the WebSocket")}
 
-// Discarded counts n bytes of input that were dropped after the close, and reports whether the connection may stay
-// open. The transport calls it too. A peer whose message was too big may finish sending it, so that it gets to read
-// the close code.
-func (s *Conn) Discarded(n int) bool {
+// Discarded is told of input that the transport has dropped after the close, and reports whether the connection may stay open.
+func (s *Conn) Discarded(p []byte) bool { return s.countDiscarded(len(p)) }
+
+// countDiscarded counts n bytes of input that were dropped after the close, and reports whether the connection may stay
+// open. A peer whose message was too big may finish sending it, so that it gets to read the close code.
+func (s *Conn) countDiscarded(n int) bool {
 	c := s.closing()
 	c.discarded += n
 	if c.tooBig || c.discarded <= session.MaxDiscarded {

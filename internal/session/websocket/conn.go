@@ -237,7 +237,8 @@ func (s *Conn) frame(f *wsproto.Frame) {
 		return
 	}
 	if s.Discards() {
-		s.MarkIncomplete()
+		unmask(f)
+		s.MarkLost(f.Data)
 		return
 	}
 	if s.tooManyFragments() {

@@ -172,10 +172,10 @@ func FuzzCostWebSocket(f *testing.F) {
 func TestInputAfterTheEndIsLogged(t *testing.T) {
 	g := newCostRig(costRoute(new(echoService), 0), new(session.Upgrade))
 	g.send(masked(wsproto.OpClose, true, nil))
-	if !g.ws.Discarded(session.MaxDiscarded) || len(g.cutoffs) != 0 {
+	if !g.ws.Discarded(make([]byte, session.MaxDiscarded)) || len(g.cutoffs) != 0 {
 		t.Fatalf("refused at the limit, with %d cutoffs", len(g.cutoffs))
 	}
-	if g.ws.Discarded(1) || len(g.cutoffs) != 1 || g.cutoffs[0].Why != session.ByLimit || g.cutoffs[0].Client != g.RemoteAddr() {
+	if g.ws.Discarded([]byte{0}) || len(g.cutoffs) != 1 || g.cutoffs[0].Why != session.ByLimit || g.cutoffs[0].Client != g.RemoteAddr() {
 		t.Errorf("past the limit: cutoffs %+v, want one with the client's address", g.cutoffs)
 	}
 }

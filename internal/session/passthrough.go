@@ -1,0 +1,43 @@
+package session
+
+import "encoding/binary"
+
+// When TLS passes through the gateway, each peer ends with a close_notify, which the other need not wait for (RFC 8446
+// §6.1). It is encrypted and may be padded, so it looks like any other record. The loss of a single record at the end of a
+// direction is therefore not reported. If that record had data, its recipient misses the close_notify too.
+
+// CountTLSRecords returns the number of records in p, or 0 unless p consists of whole TLS records with data or alerts.
+func CountTLSRecords(p []byte) (n int) {
+	const headBytes, alert, data = 5, 21, 23
+	for ; len(p) > 0; n++ {
+		if len(p) < headBytes || p[0] != data && p[0] != alert || p[1] != 3 {
+			return 0
+		}
+		size := headBytes + int(binary.BigEndian.Uint16(p[3:]))
+		if size > len(p) {
+			return 0
+		}
+		p = p[size:]
+	}
+	return n
+}
+
+// MarkLost records that p is not delivered, because the session is ending. It is [Entry.MarkIncomplete], unless p is the
+// first loss and may be a close_notify.
+func (e *Entry) MarkLost(p []byte) {
+	if e.marks&lostRecord == 0 && CountTLSRecords(p) == 1 {
+		e.marks |= lostRecord
+		return
+	}
+	e.MarkIncomplete()
+}
+
+// A writeTail tells what a peer has missed if it closes its connection and a write to it then fails.
+type writeTail struct {
+	isOneRecord bool // The latest write was a single TLS record, and no earlier one has followed the peer's FIN.
+	followsFIN  bool // The latest write has followed the peer's FIN.
+}
+
+func (w *writeTail) add(p []byte, hasFIN bool) {
+	w.isOneRecord, w.followsFIN = !w.followsFIN && CountTLSRecords(p) == 1, hasFIN
+}
