@@ -269,15 +269,15 @@ func (s *Conn) checkClosing() {
 	s.t.CloseFast()
 }
 
-// readWhileClosing is called for each read of n bytes, and reports whether they are to be decoded.
-func (s *Conn) readWhileClosing(n int) bool {
+// readWhileClosing is called for each read p, and reports whether it is to be decoded.
+func (s *Conn) readWhileClosing(p []byte) bool {
 	c := s.closing()
 	c.clock.Heard(s.Worker())
 	if c.Peer.Code != 0 {
 		s.t.Pause() // Nothing may follow a Close frame.
 		return false
 	}
-	if c.Discards && !s.t.Sending() && !s.countDiscarded(n) {
+	if c.Discards && !s.t.Sending() && !s.Discarded(p) {
 		s.lose(nil)
 		s.t.CloseFast()
 		return false
@@ -287,14 +287,12 @@ func (s *Conn) readWhileClosing(n int) bool {
 
 var errDiscarded = &wsproto.CloseError{Code: wsproto.CodePolicyViolation, Err: errors.New("too much input after the end of the WebSocket")}
 
-// Discarded is told of input that the transport has dropped after the close, and reports whether the connection may stay open.
-func (s *Conn) Discarded(p []byte) bool { return s.countDiscarded(len(p)) }
-
-// countDiscarded counts n bytes of input that were dropped after the close, and reports whether the connection may stay
-// open. A peer whose message was too big may finish sending it, so that it gets to read the close code.
-func (s *Conn) countDiscarded(n int) bool {
+// Discarded counts the input p, which was dropped after the close, and reports whether the connection may stay
+// open. The transport calls it too. A peer whose message was too big may finish sending it, so that it gets to read
+// the close code.
+func (s *Conn) Discarded(p []byte) bool {
 	c := s.closing()
-	c.discarded += n
+	c.discarded += len(p)
 	if c.tooBig || c.discarded <= session.MaxDiscarded {
 		return true
 	}

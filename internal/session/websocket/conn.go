@@ -161,7 +161,7 @@ func (s *Conn) Data(p []byte) {
 		return
 	}
 	if s.hasBegunClosing() {
-		wantsInput := s.readWhileClosing(len(p))
+		wantsInput := s.readWhileClosing(p)
 		if !wantsInput {
 			return
 		}
