@@ -79,10 +79,10 @@ func TestRefused(t *testing.T) {
 		name, request, line string
 		closes              bool
 	}{
-		{"above the accept path", "GET /a/../b HTTP/1.1\r\nHost: g\r\n\r\n", "400 Bad Request", false},
-		{"disguised dots", "GET /a/%2e%2e/b HTTP/1.1\r\nHost: g\r\n\r\n", "400 Bad Request", false},
+		{"above the accept path", "GET /a/../b HTTP/1.1\r\nHost: g\r\n\r\n", "400 Bad Request", true},
+		{"disguised dots", "GET /a/%2e%2e/b HTTP/1.1\r\nHost: g\r\n\r\n", "400 Bad Request", true},
 		{"loop", "GET /a/ HTTP/1.1\r\nHost: g\r\nConnection: Via\r\nVia: 1.0 x, 1.1 kaazing-u\r\n\r\n", "508 Loop detected", false},
-		{"CONNECT", "CONNECT g:80 HTTP/1.1\r\nHost: g:80\r\n\r\n", "404 Not Found", false},
+		{"CONNECT", "CONNECT g:80 HTTP/1.1\r\nHost: g:80\r\n\r\n", "404 Not Found", true},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			c, r := dial(t, addr)
