@@ -91,7 +91,8 @@ func (b *backend) serve(conn net.Conn) {
 		serveDownload(rw, conn, m)
 		return
 	}
-	if _, err := ws.Upgrade(rw); err == nil {
+	if h, err := upgrade(rw); err == nil {
+		b.f.recordHandshake(h, m)
 		b.serveWebSocket(rw, conn, m)
 	}
 }

@@ -18,6 +18,10 @@ const (
 	clusterPort = 5942
 	backendPort = 9000
 	maxSeeds    = 3
+
+	aliasPrefix  = "alias-" // makes the domain of a member's second target
+	heavyService = "heavy"
+	heavyWeight  = 3
 )
 
 // config returns the configuration of m in its present state of health.
@@ -70,17 +74,31 @@ func (f *fleet) balancedProxy(m *member) string {
       <kz:balancer.affinity>%s</kz:balancer.affinity>
     </properties>
   </service>`, public, f.Get("policy"), f.Get("mode"), strings.ReplaceAll(f.Get("affinity"), "-", "+")) +
-		f.proxy(own, public)
+		f.targets(own, public)
 }
 
-func (f *fleet) proxy(domain, balancerURI string) string {
+// targets returns the services of the member with the given domain.
+func (f *fleet) targets(domain, balancerURI string) string {
+	first, second := "<accept>"+f.url(domain)+"</accept>", "<accept>"+f.url(aliasPrefix+domain)+"</accept>"
+	switch f.Get("targets") {
+	case "two-accepts":
+		return f.proxy("chat", first+second, balancerURI, 1)
+	case "two-services":
+		return f.proxy("chat", first, balancerURI, 1) + f.proxy(heavyService, second, balancerURI, heavyWeight)
+	}
+	return f.proxy("chat", first, balancerURI, 1)
+}
+
+// proxy returns a service whose name is also its path at the backend.
+func (f *fleet) proxy(name, accepts, balancerURI string, weight int) string {
 	backend := "app.test"
 	if f.Is("backend", "sidecar") {
 		backend = "127.0.0.1"
 	}
 	return fmt.Sprintf(`<service>
-    <name>chat</name><accept>%s</accept><connect>ws://%s:%d/chat</connect><balance>%s</balance><type>proxy</type>
-  </service>`, f.url(domain), backend, backendPort, balancerURI)
+    <name>%s</name>%s<connect>ws://%s:%d/%[1]s</connect><balance>%[5]s</balance><type>proxy</type>
+    <kz:weight>%d</kz:weight>
+  </service>`, name, accepts, backend, backendPort, balancerURI, weight)
 }
 
 func (f *fleet) security(m *member) string {

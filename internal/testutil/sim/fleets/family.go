@@ -14,6 +14,8 @@ const (
 	keepsRare    = "ten members take five times the real time of three, and must be rare"
 	hasNoVerdict = "the rule misses this illness, so there is no verdict to end"
 	takesLong    = "a long scenario with many members takes too much real time"
+
+	needsTwoVerdicts = "each service has its own verdict, but the goals count the clients of a member; timers tests that case"
 )
 
 // Family holds a cluster and its balancer to the goals for ill members, and compares a healthy one with one that only observes.
@@ -80,6 +82,11 @@ var Family = scenario.Family{
 		{Name: "service", Values: []string{"proxy", "http.proxy"}},
 		{Name: "backend", Values: []string{"shared", "sidecar"}},
 		{Name: "accept", Values: []string{"name", "wildcard"}}, // of the balancer
+		{Name: "targets", Values: []string{ // on each member
+			"one",
+			"two-accepts",  // of one service
+			"two-services", // with the weights 1 and 3
+		}},
 		{Name: "defaults", Values: []string{"1.5", "none"}},
 	},
 	Exclusions: []scenario.Exclusion{
@@ -112,6 +119,10 @@ var Family = scenario.Family{
 		{When: "client=download,shopper illness=firewall course!=lasting", Reason: hasNoVerdict},
 		{When: "illness=drops-soon,drops-late,monitored members=10", Reason: takesLong},
 		{When: "illness=drops-soon,drops-late,monitored course!=lasting", Reason: hasNoVerdict},
+		{When: "targets!=one illness=wrong-dns,clone", Reason: "these illnesses concern one URL"},
+		{When: "targets=two-services illness!=none", Reason: needsTwoVerdicts},
+		{When: "targets=two-services incident!=none", Reason: needsTwoVerdicts},
+		{When: "members=10 targets!=one", Reason: keepsRare},
 		{When: "members=10 visits!=long", Reason: keepsRare},
 		{When: "members=10 entry=first", Reason: keepsRare},
 		{When: "members=10 accept=wildcard", Reason: keepsRare},

@@ -37,6 +37,8 @@ type fleet struct {
 	present  sync.WaitGroup
 	dials    []time.Duration // when clients have opened connections
 
+	handshakes handshakeLog
+
 	verdictAt  time.Duration // when the first member was seen to avoid the ill one; 0 if it never was
 	curedAt    time.Duration // when the illness ended
 	settledAt  time.Duration // when the cluster has had its time to adapt to the last change
@@ -93,6 +95,7 @@ func (f *fleet) setUp(w *world.World) {
 		m.host = w.Host(m.name)
 		f.members, f.byAddr[m.host.Addr], f.byName[m.name] = append(f.members, m), m, m
 		f.setRecord(m.domain(), m)
+		f.setRecord(aliasPrefix+m.domain(), m)
 	}
 	f.startBackends()
 	founders := f.members

@@ -13,6 +13,10 @@ func (c *client) runLibrary(ctx context.Context) {
 	options := library.Options{
 		InBand: c.f.Is("client", "in-band"), Jar: c.user.jar, LookupNetIP: c.lookup, DialContext: c.dial, Rand: c.user.rand.Float64,
 	}
+	options.Prepare = func(_ context.Context, a *library.Attempt) error {
+		a.Header.Set(ticketHeader, c.newTicket())
+		return nil
+	}
 	if c.f.hasTLS() {
 		options.TLS = c.tlsConfig()
 	}

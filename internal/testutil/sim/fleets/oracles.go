@@ -39,6 +39,8 @@ func judge(subject, control *fleet) scenario.Outcome {
 		j.out.Excuse("rejection-looks-like-failed-trial")
 	}
 	j.out.Timeline = summary(subject, control)
+	j.checkHandshakes()
+	j.checkWeights()
 	j.checkAffinity()
 	j.checkBystanders()
 	if j.isMissed() {

@@ -102,6 +102,7 @@ func (c *plainClient) connect(ctx context.Context, host string) (net.Conn, error
 func (c *plainClient) handshake(rw bufferedConn, host, follow string) (isUpgraded bool, to *url.URL) {
 	request := fmt.Sprintf("GET /chat HTTP/1.1\r\nHost: %s\r\nUpgrade: websocket\r\nConnection: Upgrade\r\n"+
 		"Sec-WebSocket-Version: 13\r\nSec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ==\r\n", host)
+	request += ticketHeader + ": " + c.newTicket() + "\r\n"
 	if c.f.Is("client", "follower", "keeper") {
 		request += "Kz-Redirect: " + follow + "\r\n"
 	}

@@ -137,7 +137,7 @@ func (f *fleet) whyAvoided(m *member) string {
 // avoids reports whether the balancer of viewer avoids m, and why.
 func (f *fleet) avoids(viewer, m *member) (reason string, ok bool) {
 	for _, t := range f.suspectsOf(viewer) {
-		if strings.Contains(t.URI, "//"+m.domain()) {
+		if strings.Contains(t.URI, m.domain()) {
 			return t.Reason, true
 		}
 	}

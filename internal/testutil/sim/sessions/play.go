@@ -74,6 +74,7 @@ func (f *performance) run() (err error) {
 	}
 	f.await()
 	if f.deployment != nil {
+		f.checkOneHandshake(backend)
 		f.cleanUp()
 	}
 	return nil
@@ -220,6 +221,17 @@ func (f *performance) await() {
 	}
 	f.noteBacklogs()
 	s.isComplete = true
+}
+
+// checkOneHandshake requires that the backend has got no handshake or request beyond those that its script has served.
+func (f *performance) checkOneHandshake(backend *server) {
+	looksLikeProbe := backend.carrier == "tcp"
+	followsFailure := f.Is("path", "handover") && f.Is("closer", "client") && f.Is("other", "fails")
+	// A handshake that is still unanswered starts again in the new process (reference/reloads.md).
+	mayStartAgain := f.Is("event", "upgrade") && !f.Is("begins", "connected")
+	if surplus := len(backend.links); surplus > 0 && !looksLikeProbe && !followsFailure && !mayStartAgain {
+		f.stage.Failf("second-handshake", "the backend has accepted %d more sessions than its client has opened", surplus)
+	}
 }
 
 // noteBacklogs counts slow reading as activity, since a library shows a long message only when it is whole.
