@@ -119,7 +119,7 @@ func (w *Worker) writeRecord(s *AccessRecord) {
 	w.records.Put(s, s.mark)
 }
 
-// logAccess writes the request's line of the access log.
+// logAccess writes the request's access log line, if access logging is on.
 func (v *visit) logAccess() {
 	s := v.x.record
 	if s == nil {

@@ -24,28 +24,28 @@ type verdict uint8
 const (
 	admitted  verdict = iota
 	refused           // The request is rejected, and request.refusal says why.
-	pending           // A login server is being asked. The request is checked again when it has responded.
-	preflight         // The request is a CORS preflight, which the gateway answers itself.
+	pending           // The request waits for a login server, and is checked again when the server has responded.
+	preflight         // The request is a CORS preflight, to which the gateway responds itself.
 )
 
 // An admission records the checks that a request has already passed. A request that had to wait goes through
 // [Worker.admit] again, and must not be charged to a rate limit or be authenticated twice.
 type admission struct {
-	leftToOwner *ForwardAuth // Skip this authentication server: the request will be proxied to a cluster member that asks it.
+	leftToOwner *ForwardAuth // leftToOwner is an authentication server to skip, because the session's own member will ask it.
 
-	charged      []string // The request has already been counted against the handshake rate limits of these services.
+	charged      []string // charged lists the services whose handshake rate limit has already counted the request.
 	logins       []routeLogin
-	subrequests  *subrequest // This is the list of requests to authentication servers, oldest first.
-	chosen       *Answer     // A balancer has given the request to a route of this member, where it has had to wait.
+	subrequests  *subrequest // subrequests is the linked list of requests to authentication servers, oldest first.
+	chosen       *Answer     // chosen is the balancer's decision, saved while the request waits at a route of this member.
 	tried        []string    // tried lists the members to which relaying the request has failed.
 	returns      returnState
 	madeRoom     bool  // The request has had its one chance to evict a disconnected session at the connection limit.
 	mayHalfClose bool  // A FIN in stateAwaitingLogin may be a half-close, after which the client still wants its response.
-	retries      uint8 // This counts how often the HTTP handler has retried the request.
-	// This is when the handshake was first sent to a backend, relative to epoch, or 0 if it has not been. It survives a
-	// binary upgrade.
+	retries      uint8 // retries counts how often the HTTP handler has retried the request.
+	// backendAskedAt is when the handshake was first sent to a backend, relative to epoch, or 0 if it has not been
+	// sent. It survives a binary upgrade.
 	backendAskedAt time.Duration
-	// The claim is the request's slot in the per-client connection limits, until a session takes it over.
+	// claim is the request's slot in the per-client connection limits, until a session takes the slot over.
 	claim clientlimit.Claim
 }
 
@@ -58,7 +58,7 @@ type routeLogin struct {
 // end releases what the request holds, and resets a for the next request.
 func (a *admission) end() {
 	a.claim.Release()
-	if a.subrequests != nil { // Most requests have none, and save the call.
+	if a.subrequests != nil { // Most requests have no subrequests, so skip the call.
 		a.releaseSubrequests()
 	}
 	clear(a.logins)
@@ -128,8 +128,8 @@ func (x *exchange) admit(req *request) (then outcome, ok bool) {
 	return x.w.res.respondToRefusal(req), false
 }
 
-// onLogin implements [loginWaiter]. The callback stores the result and serves the request again from the start, unless
-// the connection has ended.
+// onLogin implements [loginWaiter]. The callback stores the login result and serves the request again from the start,
+// unless the connection has ended.
 func (x *exchange) onLogin(route *Route) func(Login) {
 	w, gen := x.w, x.gen
 	return func(l Login) {
@@ -177,7 +177,7 @@ type streamScratch struct {
 
 func (req *request) isHandshake() bool { return req.form == formHandshake || req.form == formOuter }
 
-// refuse adds the route, client and user to f, stores it in req, and returns the verdict refused.
+// refuse completes f with the request's route, client and user, stores f in req, and returns the verdict refused.
 func (req *request) refuse(f Refusal) verdict {
 	if f.Reason != NothingBound {
 		f.Route = req.route

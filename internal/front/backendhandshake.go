@@ -79,7 +79,7 @@ type backendHandshake struct {
 	delivery
 	x        *exchange
 	expiry   accessDeadline
-	response *session.HandshakeResponse // The response is nil until the backend has sent it.
+	response *session.HandshakeResponse // response is nil until the backend has responded.
 	cancel   func()                     // cancel tells the service to abandon the backend connection.
 }
 
@@ -195,8 +195,8 @@ func (h *backendHandshake) Drain(code wsproto.Code) bool {
 // snapshot is nil, because that process serves the request again from the start.
 func (h *backendHandshake) Keep(p session.Passage) (any, bool) { return keepUnanswered(h.x, p) }
 
-// appendCookies appends the Set-Cookie values of the backend's response to to. It is for event streams and emulated
-// WebSockets, whose clients do not get the backend's 101.
+// appendCookies appends the Set-Cookie values of the backend's response a to the given slice. Event streams and
+// emulated WebSockets need it, because their clients do not get the backend's 101.
 func appendCookies(a *session.HandshakeResponse, to [][]byte) [][]byte {
 	for _, f := range a.Fields {
 		if http1.EqualFold(f.Name, "Set-Cookie") {

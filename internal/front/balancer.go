@@ -30,8 +30,8 @@ type Query struct {
 	Subpath   []byte   // Subpath is appended to the member's accept path. It is still escaped, and is empty or starts with a slash.
 	Transport Client   // Transport provides the client's address on demand.
 	Avoid     []string // Avoid lists the members that have already failed or refused this request.
-	// Chosen is the balancer's earlier answer, if the request has since waited on this member for a login or a backend.
-	// The balancer repeats that answer, unless its target has stopped taking clients.
+	// Chosen is the balancer's earlier decision, if the request has since waited on this member for a login or a
+	// backend. The balancer repeats that decision, unless its target has stopped accepting clients.
 	Chosen *Answer
 }
 
@@ -57,16 +57,15 @@ const (
 	ActionRelay                  // Proxy the connection to Answer.Member.
 )
 
-// An Answer is a balancer's decision. The slices are scratch: Balance appends
-// to them after truncating, and they are valid until the next Balance with
-// the same Answer.
+// An Answer holds a load balancer's choice of a cluster member, and how to get the client there. Balance reuses the
+// memory of its slices, so they are valid only until the next call with the same value.
 type Answer struct {
 	Action Action
 	// Location is the redirect URI. With ActionServe it is where the client would have been redirected, or empty.
 	Location          []byte
 	SetCookie         []byte         // SetCookie is the value of a Set-Cookie header for the client, or empty.
 	Local             *Route         // Local is the route that serves the client with ActionServe.
-	Target            string         // Target is the URI by which the balancer knows Local.
+	Target            string         // Target is the URI of Local in the balancer's table of targets.
 	Member            string         // Member names the member to relay to, as in Query.Avoid.
 	Dial              netip.AddrPort // Dial is the address that the relay connects to.
 	DialPath          session.Path   // DialPath adds layers such as TLS to the relay's connection. It is nil for plain TCP.
@@ -104,8 +103,8 @@ func (x *exchange) balance(req *request) outcome {
 	return x.w.res.redirect(nameInUpgrade, a)
 }
 
-// keepChoice saves the balancer's answer if the request has to wait at choice.Local, so that it continues there. It
-// returns then, the outcome of serving the request.
+// keepChoice saves the balancer's decision if the request has to wait at choice.Local, so that the request continues at
+// that route. then is the outcome of serving the request, and is returned unchanged.
 func (a *admission) keepChoice(choice *Answer, then outcome) outcome {
 	if then == waits {
 		a.chosen = choice.clone()
@@ -113,7 +112,7 @@ func (a *admission) keepChoice(choice *Answer, then outcome) outcome {
 	return then
 }
 
-// clone returns a copy of an answer with [ActionServe] that outlasts the worker's next query.
+// clone returns a copy of an [ActionServe] decision that stays valid after the worker's next balancer query.
 func (a *Answer) clone() *Answer {
 	c := *a
 	c.Location, c.SetCookie = bytes.Clone(a.Location), bytes.Clone(a.SetCookie)
@@ -193,8 +192,8 @@ var (
 	nameInHTTP    = []byte("Location")
 )
 
-// nameOfMember is the header of a 101 that tells a client this member's own URI, when the balancer has served the
-// client instead of redirecting it.
+// nameOfMember is the header of a 101 response that tells the client this member's own URI. It is sent when the
+// balancer serves the client locally instead of redirecting it.
 var nameOfMember = []byte("Kz-Location")
 
 // redirect prepares a 302 to a.Location, or an error response if no member is available. name is the spelling of the

@@ -16,15 +16,15 @@ import (
 // close code, and exchanges [Signals] with the client.
 type bridge struct {
 	client, server splice.End
-	frames         passthrough // This tracks the frames that go from the server to the client.
+	frames         passthrough // frames tracks the WebSocket frames that go from the server to the client.
 	conn           session.Transport
 	entry          *session.Entry
 
-	clientFrames *wsproto.Cursor // This tracks the client's frames. It is nil if their boundaries are unknown.
-	liveness     *liveness       // This is nil unless ws.inactivity.timeout is set.
-	inner        innerSession    // This tracks whether the backend is a gateway at which the client can resume, also for plain HTTP.
+	clientFrames *wsproto.Cursor // clientFrames tracks the client's frames. It is nil if their boundaries are unknown.
+	liveness     *liveness       // liveness is nil unless ws.inactivity.timeout is set.
+	inner        innerSession    // inner tracks whether the backend is a gateway at which the client can resume. Plain HTTP uses it too.
 
-	sentToClient, sentToServer session.Output // These count the WebSocket traffic in each direction.
+	sentToClient, sentToServer session.Output // The counters of WebSocket traffic in each direction.
 }
 
 // halfCloseLinger is how long a bridge or a response may be silent after one side has half-closed.
@@ -266,7 +266,7 @@ func (s bridgedServer) recordEnd(code wsproto.Code) {
 // ignore it (RFC 6455 §5.5.3).
 type liveness struct {
 	heard  bool // The client has sent data since the last check.
-	silent int  // This counts the consecutive checks at which the client was silent.
+	silent int  // silent counts the consecutive checks at which the client was silent.
 	stop   func()
 
 	reading session.ReadProgress

@@ -22,8 +22,8 @@ func (b *bridge) hasHeartbeat() bool {
 	return b.clientFrames != nil && b.frames.signals != nil && b.frames.signals.Heartbeat != nil
 }
 
-// withoutClientContext has the client compress each message by itself, which a server may always demand (RFC 7692
-// §7.1.1.2). Otherwise later messages could refer to a heartbeat that the backend has never seen.
+// withoutClientContext adds client_no_context_takeover to a permessage-deflate response, which a server may always do
+// (RFC 7692 §7.1.1.2). Otherwise later messages could refer to a heartbeat that the backend has never seen.
 func withoutClientContext(extension []byte) []byte {
 	const parameter = "client_no_context_takeover"
 	if bytes.Contains(extension, []byte(parameter)) {
@@ -96,7 +96,7 @@ func (s *Signals) isHeartbeat(frame []byte) bool {
 	if frame[0]&deflatedBit == 0 {
 		return bytes.Equal(payload, s.Heartbeat)
 	}
-	const room = 1 << 10 // Ordinary messages fit too, which avoids allocating an error for each of them.
+	const room = 1 << 10 // The buffer is large enough for ordinary messages too, which avoids allocating an error for each.
 	buffer := buffers.Get(room)
 	defer buffers.Put(buffer)
 	text, err := wsproto.Inflate(buffer.B[:0], payload, room)

@@ -27,13 +27,13 @@ type compressor struct {
 	fields       []http1.Field
 	head         http1.Response
 
-	spent     int // This counts the bytes compressed since the queue last ran.
+	spent     int // spent counts the bytes compressed since the queue was last processed.
 	queue     []queuedVisit
 	scheduled bool // A call of compressQueued has been posted to the loop.
 }
 
-// A queuedVisit is a response that waits to be compressed. Request objects are pooled, so the entry is stale if
-// visit.encoding no longer equals the field owner.
+// A queuedVisit is a response that waits to be compressed. Request objects are pooled, so the entry is stale if the
+// request's encoding field no longer equals owner.
 type queuedVisit struct {
 	*visit
 	owner *encoding

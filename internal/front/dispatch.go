@@ -10,23 +10,25 @@ import (
 	"github.com/kzfast/kzfast/wsproto/wse"
 )
 
-// An admitter is a connection that can apply the admission rules to its request; see [exchange.admit].
+// An admitter is a connection that can run the access checks on its request; see [exchange.admit].
 //
-// A carrier that is a type of its own sees the [exchange] through an interface such as this one. It takes the client's
-// transport, port and admission from the request.
+// The handlers of the less common protocols see an [exchange] only through small interfaces such as this one. They take
+// the client's transport, port and admission state from the request.
 type admitter interface {
 	admit(req *request) (then outcome, ok bool)
 }
 
-// An upgrader is a connection whose handshake a carrier answers itself. The carrier reports the response with served.
-// Then it calls recycle if another handler has taken over the transport, and otherwise end.
+// An upgrader is an HTTP connection whose handshake response is written by another protocol's handler. That handler
+// reports the response by calling served. Then it calls recycle if the transport has been taken over, and otherwise
+// end.
 type upgrader interface {
 	served(d *delivery, status, bytes int, begins bool)
 	recycle()
 	end()
 }
 
-// A streamer is a connection on which a carrier can open a session over plain HTTP, and give it a streaming response.
+// A streamer is an HTTP connection that can open a session without an upgrade, and carry its streaming response. Event
+// streams and emulated WebSockets use it.
 type streamer interface {
 	admitter
 	negotiateProtocol(req *request, offered []byte) (*session.HandshakeResponse, outcome)

@@ -1,29 +1,30 @@
 // Package front is the HTTP/1.1 server on an event loop. Every client takes the same path through it:
 //
 //	bytes ─▶ exchange ─▶ request ─▶ target ▶ admission ─┬─▶ refusal
-//	                                                    ├─▶ site       one response: http.proxy, directory
+//	                                                    ├─▶ handler    one response: http.proxy, directory
 //	                                                    ├─▶ session    messages: proxy, echo, broadcast
 //	                                                    └─▶ balancer   a redirect, or a relay to another member
 //
 // Read the files in this order:
 //
 //   - exchange.go: one connection, which parses request heads and has a named state while a request waits.
-//   - request.go and dispatch.go: the request, what it asks for, and the carrier that speaks its protocol. Package
-//     resolve decides on the target, and nothing here changes it.
-//   - admission.go, rules.go, owners.go and refusalresponse.go: the rules that every carrier applies by one call of admit.
+//   - request.go and dispatch.go: the request, and its dispatch by protocol. Package resolve routes it to a target,
+//     which nothing here changes.
+//   - admission.go, rules.go, owners.go and refusalresponse.go: the access checks, which every protocol runs by
+//     calling admit.
 //   - answer.go: the responses that the gateway generates itself, and the outcome that every step returns.
-//   - site.go and visit*.go: a request at a [httpsite.Site], and its response. A visit is what net/http calls a
-//     ResponseWriter, together with the request body.
+//   - site.go and visit*.go: a request at an HTTP handler ([httpsite.Site]). The type [visit] combines
+//     net/http's ResponseWriter and request body.
 //   - upgrade.go: a WebSocket handshake, after which package session owns the connection. backendhandshake.go waits for
-//     the backend's 101 first, if the backend has a say.
+//     the backend's 101 first, if the response depends on it.
 //   - balancer.go and relay*.go: clients at a balancer URI.
 //   - revocation.go and reassign.go: what a reload or an expired login does to a client that has been admitted.
 //
 // A request that has to wait, for a login server or a backend's handshake, keeps no call stack. Its bytes stay in the
 // exchange, and it is parsed, resolved and admitted again afterwards. So every step may run twice for one request.
 //
-// A carrier is the code for one protocol that clients speak. Those that are not on the common path are types of their
-// own, which see the connection through narrow interfaces:
+// Each of the less common client protocols (also called carriers) has a type of its own, which sees the connection
+// through narrow interfaces:
 //
 //   - [extendedHandler] and [inner] (inner*.go): KAAZING's extended handshake inside a WebSocket.
 //   - [wseHandler] (wse*.go, cookies.go): KAAZING's WebSocket emulation over HTTP.
@@ -34,7 +35,7 @@
 //
 // Emulated WebSockets and event streams belong to package emulation. Each lives on the loop that its ID names, and a
 // connection that arrives elsewhere moves there ([Worker.MoveTo]). HTTP/2 arrives here as one HTTP/1.1 connection for
-// each stream, and TCP and UDP clients pass only the admission ([Worker.AdmitStream]).
+// each stream, and TCP and UDP clients pass only the access checks ([Worker.AdmitStream]).
 //
 // keep*.go has the snapshots for a binary upgrade, in which the process re-executes. A reload in place needs none.
 //

@@ -19,7 +19,7 @@ type DryRun interface {
 	AuthServer(route *Route, v httpsite.Requester) (status int, fields []http1.Field)
 	// Balance simulates the choice of a cluster member for the request q, and writes it into a.
 	Balance(route *Route, q *Query, a *Answer)
-	// Visit is called instead of the route's HTTP handler, and returns the receiver of the request's further events.
+	// Visit is called instead of the route's HTTP handler, and returns the request handler for further events.
 	Visit(route *Route, v httpsite.Visit) httpsite.Visitor
 	// Open is called where a real request would start a session, a relay to another member, or a reverse tunnel.
 	Open(route *Route, r *session.Request)
@@ -36,8 +36,8 @@ func NewDryWorker(l session.Loop, o *Options, d DryRun, refused func(*Refusal)) 
 	return w
 }
 
-// LastRequest returns the routing result and the parsed form of the worker's latest HTTP request. The former is nil if
-// no request has been parsed.
+// LastRequest returns the routing result and the parsed form of the worker's latest HTTP request. The routing result is
+// nil if no request has been parsed.
 func (w *Worker) LastRequest() (*target, *session.Request) {
 	return w.request.target, &w.request.Request
 }

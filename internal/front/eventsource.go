@@ -25,9 +25,9 @@ func HasLastEventID(r *http1.Request) bool {
 	return len(lastEventID(r, id)) > 0
 }
 
-// lastEventID returns the id with which a client returns to an event stream, given its Last-Event-ID header. Polyfills and
-// pages that open a new EventSource cannot set headers, and use the query. The header wins: a browser reconnects with the
-// URL that it began with.
+// lastEventID returns the event ID from which a client resumes an event stream. header is the value of its
+// Last-Event-ID header. Polyfills and pages that open a new EventSource cannot set headers, and use the query instead.
+// The header takes precedence, because a browser reconnects with its original URL.
 func lastEventID(r *http1.Request, header []byte) []byte {
 	if len(header) > 0 {
 		return header
@@ -38,10 +38,11 @@ func lastEventID(r *http1.Request, header []byte) []byte {
 	return session.Position(r)
 }
 
-// readerHeaders are the request headers with which libraries built on fetch read an event stream.
+// readerHeaders are the request headers that fetch-based libraries send when they read an event stream.
 var readerHeaders = [...]string{"last-event-id", "cache-control", "kz-position", "kz-session"}
 
-// allowReaderHeaders allows, in the response to a CORS preflight, those of readerHeaders that the preflight asks for.
+// allowReaderHeaders adds an Access-Control-Allow-Headers line to a preflight response for each of readerHeaders that
+// the preflight asks for, if the route may serve event streams.
 func (req *request) allowReaderHeaders() {
 	mayServeEvents := req.target.Place == resolve.PlaceEvents || req.target.Place == resolve.PlaceBalancer || req.route.Resumption != nil
 	if !mayServeEvents || len(req.cors) == 0 {
@@ -153,15 +154,16 @@ func EventSourceRefusal(request []byte) []byte {
 	return a.Append(nil)
 }
 
-// An eventRequest is a request for an event stream of package emulation (protocol.md §7). It lives for one call.
+// An eventRequest serves one request for a stream of server-sent events (protocol.md §7). It is discarded when its
+// serve method returns.
 type eventRequest struct {
 	w      *Worker
 	conn   eventConn
 	req    *request
-	stream *emulation.EventStream // This is the stream that the client gets, once it has been found or opened.
+	stream *emulation.EventStream // stream is the client's event stream, once it has been found or opened.
 }
 
-// An eventConn is what an [eventRequest] needs of an HTTP connection.
+// An eventConn has the methods of an HTTP connection that an [eventRequest] uses.
 type eventConn interface {
 	streamer
 	notePending(head *http1.Request)

@@ -24,29 +24,29 @@ type exchange struct {
 	bodyUnread   bool // The current request's body has not been read to the end. See [exchange.answer].
 
 	gen    uint32         // gen is incremented on reuse, so that a late callback can tell that its connection is gone.
-	client netip.AddrPort // This caches the result of [exchange.remoteAddr].
-	local  netip.AddrPort // This caches the result of [exchange.localAddr].
+	client netip.AddrPort // client caches the result of [exchange.remoteAddr].
+	local  netip.AddrPort // local caches the result of [exchange.localAddr].
 
-	in       inputBuffer    // in has the input that has not been served yet.
-	progress http1.Progress // This is how far an incomplete request head has been parsed.
-	mark     reuse.Mark     // The pool of exchanges keeps its bookkeeping here. The position avoids padding.
-	keep     time.Duration  // keep is the last route's http.keepalive.timeout. If it is 0, the port's timeout applies.
+	in       inputBuffer    // in buffers the input that has not been served yet.
+	progress http1.Progress // progress records how far an incomplete request head has been parsed.
+	mark     reuse.Mark     // mark is bookkeeping for the pool of exchanges. Its position in the struct avoids padding.
+	keep     time.Duration  // The http.keepalive.timeout of the last request's route. If it is 0, the port's timeout applies.
 
-	respondedAt time.Duration // This is when the last HTTP response ended, relative to epoch, or 0. See [reuseGrace].
+	respondedAt time.Duration // respondedAt is when the last HTTP response ended, relative to epoch, or 0. See [reuseGrace].
 
-	companion *companion // This resource, such as an authenticated backend connection, is reserved for the current client. It may be nil.
+	companion *companion // A resource reserved for the current client, such as an authenticated backend connection, or nil.
 
-	// In stateReady, at most one of these owns the current request. It then gets the events of the connection.
-	visit *visit   // An HTTP handler, such as the proxy or the file server, is serving the request.
-	wse   wseState // The request is an upload or a long poll of an emulated WebSocket.
+	// In stateReady, at most one of the next two fields owns the current request and gets the connection's events.
+	visit *visit   // Set while an HTTP handler, such as the proxy or the file server, serves the request.
+	wse   wseState // wse is active while the request is an upload or a long poll of an emulated WebSocket.
 
 	// The remaining fields describe the current request.
 	since     time.Time     // since is when the request head was complete.
-	record    *AccessRecord // The record is nil if there is no access log.
-	requestID string        // The ID is empty unless Options.RequestIDHeader is set.
+	record    *AccessRecord // record is the access log record, or nil if there is no access log.
+	requestID string        // requestID is empty unless Options.RequestIDHeader is set.
 	admission admission
-	handshake *backendHandshake // This is nil unless the handshake was forwarded to a backend.
-	pending   *pendingHandshake // This is nil unless the sender of a handshake wants keepalives while it waits.
+	handshake *backendHandshake // handshake is nil unless the WebSocket handshake has been forwarded to a backend.
+	pending   *pendingHandshake // pending is nil unless the sender of a handshake wants keepalives while it waits.
 	wait      *await            // wait tracks the request body in stateReadingBody.
 }
 
@@ -55,18 +55,18 @@ type exchange struct {
 type exchangeState uint8
 
 const (
-	stateReady           exchangeState = iota // It waits for the next request, or for the handler of the current one.
-	stateNew                                  // It waits for the first request.
-	stateReadingBody                          // It waits for the rest of a body that is being buffered.
-	stateAwaitingLogin                        // It waits for a login server.
-	stateAwaitingBackend                      // It waits for the backend's response to a handshake.
-	stateDelayed                              // It waits for a timer, during a binary upgrade or while the client is rate limited.
-	stateBlocked                              // It waits for the client to read the responses sent so far.
-	stateDone                                 // It waits for the connection to close.
+	stateReady           exchangeState = iota // The connection waits for the next request, or for the current one's handler.
+	stateNew                                  // The connection waits for its first request.
+	stateReadingBody                          // The connection waits for the rest of a request body that is being buffered.
+	stateAwaitingLogin                        // The request waits for a login server, or for an old MCP stream to close.
+	stateAwaitingBackend                      // The request waits for the backend's response to a handshake.
+	stateDelayed                              // The request waits for a timer, during a binary upgrade or under a rate limit.
+	stateBlocked                              // The connection waits for the client to read the responses sent so far.
+	stateDone                                 // The connection is closing.
 )
 
-// setState changes the state and keeps the worker's count of new connections right. Use it for any change that may
-// leave stateNew or enters stateDone.
+// setState changes the state and updates the worker's count of new connections. Use it for any change that may leave
+// stateNew or that enters stateDone.
 func (x *exchange) setState(s exchangeState) {
 	if x.state == stateNew {
 		x.w.silent.Add(-1)
@@ -87,8 +87,8 @@ func (w *Worker) Open(t session.Transport, p *Port) session.Handler {
 	return x
 }
 
-// A reopenedConn is a connection that has come back from a [relay]. Data serves its request again, and answer sends the
-// worker's response instead.
+// A reopenedConn is a client connection that a failed [relay] has handed back to the HTTP server. The relay either
+// serves the request again by calling Data, or sends the error response that it has prepared in the worker.
 type reopenedConn interface {
 	Data(p []byte)
 	answer() bool
@@ -110,7 +110,7 @@ func (w *Worker) takeExchange() *exchange {
 	return x
 }
 
-// maxIdleExchanges bounds a worker's free lists of exchanges, visits, subrequests and log records.
+// maxIdleExchanges bounds each of a worker's free lists: exchanges, request contexts, subrequests and log records.
 const maxIdleExchanges = 1024
 
 // recycle returns x to the worker's pool, once its connection has closed or has been handed to another handler.
@@ -139,7 +139,7 @@ func (x *exchange) release(req *request, n int, beginsSession bool) {
 // gone.
 func (x *exchange) generation() uint32 { return x.gen }
 
-// buffered returns the connection's input buffer, for a carrier that reads a request body itself.
+// buffered returns the connection's input buffer, for a protocol handler that reads a request body itself.
 func (x *exchange) buffered() *inputBuffer { return &x.in }
 
 // emulated returns the connection's state for KAAZING's WebSocket emulation.
@@ -269,7 +269,7 @@ func (x *exchange) localAddr() netip.AddrPort {
 	return x.local
 }
 
-// idleTimeout bounds the wait for the next request.
+// idleTimeout returns how long the connection may wait for its next request.
 func (x *exchange) idleTimeout() time.Duration {
 	return cmp.Or(x.keep, x.port.Idle, x.w.options.IdleTimeout)
 }

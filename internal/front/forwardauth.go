@@ -27,7 +27,7 @@ type ForwardAuth struct {
 	Send func(httpsite.Requester) httpsite.Visitor
 }
 
-// NeedsLogin reports whether the clients of r have to authenticate, at a realm or at an authentication server.
+// NeedsLogin reports whether the clients of r have to authenticate, with a realm or with an authentication server.
 func (r *Route) NeedsLogin() bool { return r.Guard != nil || r.ForwardAuth != nil }
 
 var (
@@ -97,7 +97,7 @@ func (s *subrequest) refusal() Refusal {
 	return f
 }
 
-// passRefusal gives the client the response of the authentication server.
+// passRefusal forwards the authentication server's rejection, with its headers and body, to the client.
 func (r *response) passRefusal(s *subrequest) outcome {
 	r.Status, r.Body = s.status, s.body
 	r.Fields = slices.DeleteFunc(append(r.Fields, s.fields...), func(f http1.Field) bool {

@@ -67,7 +67,7 @@ func endsWith(b *buffers.Buffer, p []byte) bool {
 }
 
 // park buffers p, the input to serve after the pending response, and pauses reading if too much is buffered. Every
-// response resumes reading, so the limit has to be checked each time.
+// response resumes reading, so the limit has to be checked on each call.
 func (x *exchange) park(p []byte) {
 	x.hold(p)
 	if x.hasFullPipeline() {

@@ -27,8 +27,8 @@ const (
 // CloseIfIdle closes the connection whose handler is h if it is between two requests. It returns the state that the
 // connection was in.
 //
-// A connection of an emulated WebSocket stays open while there are such sessions. Its client is about to send a request
-// that acknowledges our CLOSE, and that request would cross the end of the connection.
+// A connection that last served an emulated WebSocket stays open while the event loop has such sessions. Its client is
+// about to acknowledge our CLOSE in a new request, which would be lost if the connection closed.
 func CloseIfIdle(h session.Handler) ConnState {
 	x, ok := h.(*exchange)
 	switch {

@@ -14,7 +14,7 @@ import (
 type innerRequest struct {
 	ws            *websocket.Conn
 	outer         *outerRequest
-	authorization []byte // These are the inner request's credentials, or the outer request's if it has none.
+	authorization []byte // authorization holds the inner request's credentials, or the outer request's if the inner has none.
 }
 
 // admit applies the admission rules to an inner request, and sends the error response if it is refused. After a 401

@@ -20,8 +20,9 @@ const (
 	innerHasEventID              // The client's latest event ID was issued by a gateway.
 )
 
-// innerSessionOfSource returns whether an EventSource's request already carries an event ID from a gateway, with which
-// it could resume. Other readers of event streams are not tracked, because many of them never reconnect.
+// innerSessionOfSource returns the initial state for the request of an EventSource: whether it already has an event ID
+// from a gateway, with which it could resume. Other readers of event streams are not tracked, because many of them
+// never reconnect.
 func innerSessionOfSource(head *http1.Request) innerSession {
 	if resume.ParseRequest(head).Intent == resume.ResumeEvents {
 		return innerHasEventID

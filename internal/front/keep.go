@@ -14,8 +14,8 @@ import (
 // [session.Passage] with the port of each connection.
 type Passage interface {
 	session.Passage
-	// Port returns the port that accepted t, the connection with that number in the snapshot. It returns nil if the new
-	// process does not listen there.
+	// Port returns the port that accepted t, which has the given connection number in the snapshot. It returns nil if
+	// the new process does not listen on that address.
 	Port(number int, t session.Transport) *Port
 }
 

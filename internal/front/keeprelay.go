@@ -16,7 +16,7 @@ func init() { columns.Register("relay", new(KeptRelay)) }
 // A KeptRelay is the snapshot, for a binary upgrade, of a connection whose bytes are proxied to another cluster member
 // or, after a 101 response, to a backend.
 type KeptRelay struct {
-	Near, Far int // These are the numbers of the client's and the server's connection, or -1 if it has closed.
+	Near, Far int // The connection numbers of the client and the server in the snapshot, or -1 for a closed one.
 	Client    netip.AddrPort
 	Member    string
 	Refused   bool          // Refused is set if the client's input is discarded, as after an error response.
@@ -28,7 +28,7 @@ type KeptRelay struct {
 	ClientFrames    []byte // ClientFrames is the position in the client's frames, or nil if it is unknown.
 	CutOff          bool   // CutOff is set if the client's access has been revoked.
 	Unframed        bool   // Unframed is set if the protocol does not let a peer detect truncated data.
-	NearEOF, FarEOF bool   // These are set if the client or the server, respectively, has half-closed.
+	NearEOF, FarEOF bool   // Whether the client and the server, respectively, have half-closed.
 	BackEnd         string // BackEnd is the backend's URI for a proxied upgrade, and empty for a relay to a member.
 	HashKey         uint64 // HashKey is the hash by which the backend was chosen, or 0 if it is unknown.
 	Pin             uint64 // Pin and RelayedTo are the fields of [session.Placement] with the same names.
@@ -51,8 +51,8 @@ func keepOutput(w *session.Worker, o *session.Output, to session.Side) KeptOutpu
 	return KeptOutput{o.Volume(), o.Done(w, to)}
 }
 
-// restore sets o from k. Snapshots of release 1.6.0 and earlier lack k.Sent, so counted, the session's own total, is
-// used instead.
+// restore sets o from k. Snapshots of release 1.6.0 and earlier lack k.Sent, so it falls back to counted, the session's
+// own total.
 func (k KeptOutput) restore(w *session.Worker, o *session.Output, to session.Side, counted session.Volume) {
 	o.Restore(w, to, cmp.Or(k.Sent, counted), k.Done)
 }

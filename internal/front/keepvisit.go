@@ -27,7 +27,7 @@ type KeptVisit struct {
 	Retries uint8
 
 	HTTP10, HalfClosed, Paused, Duplex, Unframed bool
-	Chunked, CountsBytes                         bool // Snapshot version 3 added these for resumable streams.
+	Chunked, CountsBytes                         bool // These two are for resumable streams, since snapshot version 3.
 	EventSource, Relayed, Varies                 bool // Set if the client is an EventSource, came through another member, or gets "Vary: Origin".
 
 	Life      time.Duration // Life is the time until the login expires, or 0 if it never does.
@@ -124,7 +124,7 @@ func (k *KeptVisit) goOn(w *Worker, about *session.Kept, r *Route, p Passage) {
 	case visitor == nil:
 		r.Lost.Add(1)
 		v.Close(wsproto.CodeServiceRestart, "")
-	case v.status != 0: // The site may have been waiting for a rate limit timer of the old process.
+	case v.status != 0: // The handler may have been waiting for a rate limit timer of the old process.
 		v.wakeIn(0)
 	}
 }

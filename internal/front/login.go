@@ -16,12 +16,11 @@ type Guard interface {
 	// ask a login server, it reports false and calls later exactly once, from any goroutine. It must not retain
 	// authorization.
 	Check(t session.Transport, authorization []byte, later func(Login)) (l Login, now bool)
-	// Native reports whether a client without KAAZING's library can
-	// answer the challenge.
+	// Native reports whether a client without KAAZING's library can respond to the authentication challenge.
 	Native() bool
 }
 
-// A Login is the result of a [Guard]'s check of credentials.
+// A Login is the result of checking a client's credentials with a [Guard].
 type Login struct {
 	Principal string    // Principal is the user's name.
 	Roles     []string  // Roles are the user's roles.
@@ -29,11 +28,11 @@ type Login struct {
 	Challenge string    // Challenge is the WWW-Authenticate value of a 401.
 	Native    string    // Native replaces Challenge for clients without KAAZING's library, if it is not empty.
 	Expires   time.Time // Expires is when the session has to end, or zero if there is no limit.
-	Ticket    any       // Ticket is the guard's own data about the login, which is passed on in [session.Request].
+	Ticket    any       // Ticket is the authenticator's own data about the login, which is passed on in [session.Request].
 	Denial    *Denial   // Denial says why the client is refused. It is nil on success.
 }
 
-// A Denial tells operators why a guard refused a client.
+// A Denial tells operators why an authenticator has refused a client, and what to do about it.
 type Denial struct {
 	Reason, Remedy string
 	User           string // User is empty if it is unknown. It is untrusted text from the client.
@@ -47,17 +46,17 @@ func (l *Login) Reason() Reason {
 	return LoginRefused
 }
 
-// loginTimeout bounds the wait for a check of credentials. It is a backstop: each [Guard] has a shorter timeout.
+// loginTimeout bounds the wait for a check of credentials. It is a backstop: each authenticator has a shorter timeout.
 const loginTimeout = 30 * time.Second
 
-// A CredentialFinder is a [Guard] that extracts the credentials from a request itself. Other guards are given the Authorization
-// header.
+// A CredentialFinder is a [Guard] that extracts the credentials from a request itself. Other authenticators are given
+// the Authorization header.
 type CredentialFinder interface {
 	// Find returns the credentials to pass to Check, or nil if r has none. The result may alias r.
 	Find(r *http1.Request) []byte
 }
 
-// credentials returns the credentials in q for the route's guard, or nil.
+// credentials extracts the credentials for the route's authenticator from q. It returns nil if there are none.
 func (r *Route) credentials(q *http1.Request) []byte {
 	if f, ok := r.Guard.(CredentialFinder); ok {
 		return f.Find(q)
@@ -66,7 +65,7 @@ func (r *Route) credentials(q *http1.Request) []byte {
 	return v
 }
 
-// credentials returns the request's credentials for the guard of its route, or nil.
+// credentials returns the request's credentials for the authenticator of its route, or nil.
 func (req *request) credentials() []byte {
 	if req.Head == nil {
 		return req.inner.authorization
@@ -83,8 +82,8 @@ func (req *request) credentials() []byte {
 
 func isAuthorization(f http1.Field) bool { return http1.EqualFold(f.Name, "Authorization") }
 
-// challengeOf returns the WWW-Authenticate value for a refused login, and whether the client can answer it. KAAZING's
-// library handles every scheme, a browser only the standard ones, and a TCP or UDP client none.
+// challengeOf returns the WWW-Authenticate value for a refused login, and whether the client can respond to it.
+// KAAZING's library handles every scheme, a browser only the standard ones, and a TCP or UDP client none.
 func (req *request) challengeOf(l *Login) (challenge string, answerable bool) {
 	switch {
 	case l.Status != http.StatusUnauthorized, req.form == formStream, req.isHandshake() && !req.route.Guard.Native():
@@ -104,7 +103,7 @@ func (req *request) logIn(l *Login) {
 	req.endBy(l.Expires)
 }
 
-// endBy moves the expiry of the request's login to t, if that is earlier. The zero time means no expiry.
+// endBy moves the expiry of the request's login to t, if t is earlier. The zero time means no expiry.
 func (req *request) endBy(t time.Time) {
 	if t.IsZero() {
 		return

@@ -26,7 +26,7 @@ const listenerCloseTime = 250 * time.Millisecond
 type mcpListeners struct {
 	loop   session.Loop
 	local  *resume.Registry
-	others SessionOwners // This is nil without a cluster.
+	others SessionOwners // others reaches the other cluster members. It is nil without a cluster.
 }
 
 func (w *Worker) mcpListeners() mcpListeners {

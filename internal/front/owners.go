@@ -18,8 +18,8 @@ import (
 // The connection limit is among them because one check covers all these routes.
 const ownRules = ruleSet(1<<ruleCertificate | 1<<rulePath | 1<<ruleAvailable | 1<<ruleOwners | 1<<ruleProtocol | 1<<ruleDrain | 1<<ruleMemory | 1<<ruleConnections)
 
-// checkOwners checks the request against each other route that its URL could match, with all rules but ownRules. The
-// login at the request's own route comes later, and decides on the user's name.
+// checkOwners checks the request against each other route that its URL could match, with all rules except ownRules. The
+// login at the request's own route comes later, and determines the user's name.
 func checkOwners(w *Worker, req *request) verdict {
 	if req.form == formInner { // The outer handshake has already passed these checks.
 		req.logIn(&req.inner.outer.login)
@@ -77,9 +77,9 @@ func maxBodyOf(own *Route, owners []*Route) int64 {
 
 var errTwoUsers = http1.NewStatusError(http.StatusBadRequest, errors.New("the path may belong to several accepts, which know the client as different users"))
 
-// prepareHeaders adds identity headers to an admitted request, from authentication servers and from the other routes
-// that its URL could match. For HTTP handlers, [exchange.startVisit] adds the latter. It reports false if the routes
-// disagree about the user.
+// prepareHeaders adds identity headers to an admitted request: those from authentication servers, and those of the
+// other routes that its URL could match. For HTTP handlers, [exchange.startVisit] adds the other routes' headers
+// instead. It reports false if the routes disagree about the user.
 func (x *exchange) prepareHeaders(req *request) (ok bool) {
 	isEnveloped := req.via == httpxe.Enveloped && req.route.Forwards && req.purpose == forSession
 	if x.admission.subrequests == nil && len(req.grants) == 0 && !isEnveloped {

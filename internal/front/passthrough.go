@@ -11,13 +11,13 @@ import (
 // reaches the server like any other frame, and tells it the close code.
 type passthrough struct {
 	cursor     wsproto.Cursor
-	closeFrame []byte   // This Close frame is sent at the next frame boundary.
-	signals    *Signals // This is nil unless the client uses one of kzfast's libraries.
+	closeFrame []byte   // closeFrame is the Close frame to send at the next frame boundary.
+	signals    *Signals // signals is nil unless the client uses one of kzfast's libraries.
 	state      passState
-	clock      *session.CloseClock // The clock times the closing handshake, and is nil before it.
+	clock      *session.CloseClock // clock times the closing handshake. It is nil until that handshake starts.
 	isCutOff   bool                // The client's access has been revoked, so its input is discarded.
 	pingOwed   bool                // A Ping has to be sent at the next frame boundary.
-	// The ticket is for reporting how the backend ends the WebSocket. It is 0 if there is nothing to report.
+	// ticket is used to report how the backend ends the WebSocket. It is 0 if there is nothing to report.
 	ticket outcomes.Ticket
 }
 

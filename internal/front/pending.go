@@ -35,7 +35,7 @@ type pendingHandshake struct {
 	// These fields are set if the handshake comes directly from a client.
 	index *PendingHandshakes
 	token string
-	probe *waitProbe // The client receives its keepalives on this second connection. It is guarded by index.mu.
+	probe *waitProbe // probe is the second connection, on which the client receives keepalives. index.mu protects it.
 
 	// stopTimer stops the periodic 102 responses. It is set only if another cluster member has proxied the handshake.
 	stopTimer func()
@@ -163,14 +163,15 @@ type waitProbe struct {
 
 var (
 	waitProbeFields = fieldsOf([]byte("Cache-Control:no-store\nAccess-Control-Allow-Origin:*\nAccess-Control-Expose-Headers:" + waitHeader + "\n"))
-	// waitComment is an empty comment of an event stream, the type that proxies are least likely to buffer.
+	// waitComment is the keepalive: an empty comment in an event stream, the content type that proxies are least likely
+	// to buffer.
 	waitComment = []byte(":\n\n")
 )
 
 const waitStreamHead = "HTTP/1.1 200 OK\r\nContent-Type: text/event-stream\r\nX-Accel-Buffering: no\r\nConnection: close\r\n"
 
-// serveWaitProbe starts a [waitProbe]. It responds with 204 if no handshake has the token, which may still be in
-// transit or at another member behind the same load balancer.
+// serveWaitProbe starts a [waitProbe]. It responds with 204 if no pending handshake has the token. The handshake may
+// still be in transit, or at another member behind the same load balancer.
 func (x *exchange) serveWaitProbe(req *request) outcome {
 	w, token := x.w, req.target.WaitToken()
 	r := &w.res

@@ -69,8 +69,8 @@ func (y *relay) Reassign(*session.Route, session.ClaimHolder) {
 	y.port = nil
 }
 
-// Reassign applies the traffic limits and the inactivity timeout of a reloaded configuration. site, if not nil, is the
-// new service, which counts the backend connection from now on.
+// Reassign applies the traffic limits and the inactivity timeout of a reloaded configuration. The
+// [session.ClaimHolder], if not nil, is the new service, which counts the backend connection from now on.
 func (u *upgradeRelay) Reassign(_ *session.Route, site session.ClaimHolder) {
 	u.throttle(&u.near, session.Unframed, nil)
 	u.watchSilence()

@@ -51,7 +51,7 @@ func (r *response) respondToRefusal(req *request) outcome {
 	return r.unavailable()
 }
 
-// challenge responds to a failed login: with 401 if the client can answer a challenge, with 429 or 503 if the failure
+// challenge responds to a failed login: with 401 if the client can handle a challenge, with 429 or 503 if the failure
 // is temporary, and otherwise with 403.
 func (r *response) challenge(f *Refusal) outcome {
 	switch {
@@ -65,7 +65,7 @@ func (r *response) challenge(f *Refusal) outcome {
 	return r.forbid()
 }
 
-// refuseTooManyRequests responds with 429. wait is how long the client has to wait at least, if that is known.
+// refuseTooManyRequests responds with 429. wait is the minimum delay before a retry, or 0 if it is unknown.
 func (r *response) refuseTooManyRequests(wait time.Duration) outcome {
 	wait = max(wait+time.Second-1, time.Second).Truncate(time.Second)
 	if r.source && !r.relayed { // An EventSource would never reconnect after a 429.

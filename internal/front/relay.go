@@ -23,18 +23,18 @@ type relay struct {
 	session.Entry
 	w                *Worker
 	remote           netip.AddrPort // remote is the client's address.
-	port             *Port          // This port has accepted the client.
-	member           string         // This names the cluster member to which the client is proxied.
+	port             *Port          // port is the listener that accepted the client.
+	member           string         // member names the cluster member to which the client is relayed.
 	near             relayEnd
 	far              relayEnd
 	tried            []string        // tried lists the members tried for this client, the current one last.
-	charged          []string        // These services' rate limits have counted the request, and must not count a retry.
-	requestID        string          // The request keeps this ID in a retry.
-	responseHead     *buffers.Buffer // This buffers the member's response head until it is complete.
-	cookie           []byte          // These Set-Cookie lines are added to the member's response.
-	refusalCookieLen int32           // This is the length of the prefix of cookie that is added to an error response too.
+	charged          []string        // charged lists the services whose rate limit has counted the request, and must not count a retry.
+	requestID        string          // requestID is preserved for a retry.
+	responseHead     *buffers.Buffer // responseHead buffers the member's response head until it is complete.
+	cookie           []byte          // cookie holds the Set-Cookie lines to add to the member's response.
+	refusalCookieLen int32           // The first refusalCookieLen bytes of cookie are added to an error response too.
 	sent             []byte          // sent is the client's input so far: its request and any early data.
-	headLen          int             // This is the length of the request at the front of sent.
+	headLen          int             // headLen is the length of the request head at the front of sent.
 	// source has the response settings of an HTTP stream. It is nil for a WebSocket, and once the relay is open.
 	source        *delivery
 	isReturn      bool // The client is resuming a session that only the chosen cluster member holds, so no other can be tried.
@@ -42,20 +42,20 @@ type relay struct {
 	sawInterim    bool // The member has sent an interim response. If its backend then fails, another member is tried.
 	open          bool // The member's response has been forwarded to the client.
 	discardsInput bool // The client's input is dropped, because it was refused or only reads a stream.
-	bridge             // The bridge copies the bytes once the relay is open.
-	// The route is needed for the 503 if no member accepts the client. It is nil once one has responded.
+	bridge             // The embedded bridge copies the bytes once the relay is open.
+	// route is needed for the 503 if no member accepts the client. It is nil once a member has responded.
 	route  *Route
-	expiry accessDeadline // This is the login's expiry. It is set only for a backend connection restored after a binary upgrade.
+	expiry accessDeadline // expiry is when the login expires. It is set only for a backend connection restored from a snapshot.
 
-	reading *session.ReadProgress // This tracks how fast the client reads queued output. It is nil if there is no backlog to watch.
-	pending *pendingHandshake     // This provides the client's keepalives until the member responds.
+	reading *session.ReadProgress // reading tracks how fast the client reads queued output. It is nil if there is no backlog.
+	pending *pendingHandshake     // pending sends the client keepalives until the member responds.
 }
 
 // A relayEnd handles the events of one of the two connections of a relay.
 type relayEnd struct {
 	r           *relay
 	t           session.Transport // t is nil once the connection has closed.
-	*splice.End                   // This end of the bridge has no connection until the relay is open.
+	*splice.End                   // The embedded end of the bridge has no connection until the relay is open.
 }
 
 func (w *Worker) newRelay() *relay {

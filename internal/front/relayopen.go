@@ -15,10 +15,10 @@ import (
 	"github.com/kzfast/kzfast/wsproto"
 )
 
-// maxTries is the number of members to which one request is relayed at most.
+// maxTries is the maximum number of members to which one request is relayed.
 const maxTries = 3
 
-// A relayedConn is an HTTP connection that a [relay] can take over, with the keepalives of its handshake.
+// A relayedConn is an HTTP connection that a [relay] can take over, together with the keepalives of its handshake.
 type relayedConn interface {
 	takePending() *pendingHandshake
 	recycle()
@@ -264,7 +264,7 @@ func (y *relay) handBack() (reopenedConn, *admission) {
 	return y.w.reopen(client, y.port, y.requestID, pending)
 }
 
-// statusOf is the status in a response head, 0 if there is none.
+// statusOf returns the status code in a response head, or 0 if there is none.
 func statusOf(head []byte) int {
 	_, status, _ := bytes.Cut(head, []byte(" "))
 	n, _ := strconv.Atoi(string(status[:min(len(status), 3)]))
@@ -276,7 +276,7 @@ func isInterim(status int) bool { return status >= 100 && status < 200 && status
 
 const maxRelayedHead = 16 << 10
 
-// headEnd is the offset of the blank line that ends a head, or -1.
+// headEnd returns the offset of the blank line that ends the response head in b, or -1 if the head is incomplete.
 func headEnd(b []byte) int {
 	if i := bytes.Index(b, []byte("\r\n\r\n")); i >= 0 {
 		return i + 2

@@ -24,7 +24,7 @@ type TunnelAcceptor interface {
 
 var errCrossOrigin = &http1.StatusError{Status: 403, Err: errors.New("pages of other sites cannot open a tunnel")}
 
-// isCrossOrigin reports whether a page of another site has made the request.
+// isCrossOrigin reports whether the request's Origin header names another host than the request itself does.
 func isCrossOrigin(r *http1.Request) bool {
 	origin, ok := r.Header("Origin")
 	return ok && !strings.EqualFold(hostOf(string(origin)), hostOf("//"+string(r.Authority)))
@@ -56,11 +56,12 @@ func (z rendezvous) accept(c upgrader, req *request) outcome {
 	if len(early) > 0 {
 		h.Data(early)
 	}
-	c.recycle() // This comes last, because early may point into the connection's buffer.
+	c.recycle() // Recycle last, because early may point into the connection's buffer.
 	return ended
 }
 
-// hostOf returns a URL's host without the port. KAAZING Gateway sends the endpoint itself as Origin, with any scheme.
+// hostOf returns a URL's host without the port. Only hosts are compared, because KAAZING Gateway sends the endpoint's
+// own URL as Origin, with any scheme.
 func hostOf(text string) string {
 	u, err := url.Parse(text)
 	if err != nil {

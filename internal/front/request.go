@@ -18,32 +18,32 @@ import (
 // A request is the [session.Request] being served, plus the state that only this package needs: its target, its
 // protocol, and its progress through admission.
 //
-// A worker has one request, whose slices point into the bytes that were read. A request that has to wait is parsed
-// again when it goes on.
+// Each worker reuses a single request, whose slices point into the read buffer. A request that has to wait is therefore
+// parsed again when it continues.
 type request struct {
 	session.Request
-	*delivery // The delivery holds the route and the settings for the response.
+	*delivery // The embedded delivery holds the route and the settings for the response.
 
-	target *target  // This is the routing result. It is nil for a handshake sent inside a WebSocket, and for TCP and UDP clients.
-	owners []*Route // These other routes could match the URL, so their rules apply too. See owners.go.
+	target *target  // target is the routing result. It is nil for a handshake inside a WebSocket, and for TCP and UDP clients.
+	owners []*Route // owners are the other routes that the URL could match, whose rules apply too. See owners.go.
 
 	// The admission rules use these fields.
 	form      form
 	purpose   purpose
-	port      *Port       // This listener has accepted the client. It is nil whenever target is nil.
-	admission *admission  // This records the access checks already passed, and survives while the request waits.
-	waiter    loginWaiter // The waiter is nil if the request cannot wait for a login server.
+	port      *Port       // port is the listener that accepted the client. It is nil whenever target is nil.
+	admission *admission  // admission records the access checks already passed, and survives while the request waits.
+	waiter    loginWaiter // waiter is nil if the request cannot wait for a login server.
 	inner     innerRequest
-	refusal   Refusal         // The refusal is set when a rule refuses the request.
+	refusal   Refusal         // refusal is set when a rule refuses the request.
 	grants    []headers.Owner // grants has the login and header rules of each route in owners that has admitted the request.
 	atOwner   bool            // Set while route temporarily points to another route that the URL could match, to check its rules.
 
 	// These fields are set only for a request on an HTTP connection.
 	raw      []byte // raw is the request head and all input that follows it.
 	headLen  int
-	body     []byte // The body is nil unless it was buffered. Sites stream it instead.
+	body     []byte // body is nil unless the request body was buffered. HTTP handlers stream it instead.
 	balanced bool   // The route was chosen by a local balancer, and not by the request's URL.
-	cookie   []byte // This is the balancer's Set-Cookie value for a successful response.
+	cookie   []byte // cookie is the balancer's Set-Cookie value for a successful response.
 
 	alwaysSetsCookie bool // The cookie is sent even if the backend refuses the client.
 
@@ -53,21 +53,22 @@ type request struct {
 
 	// These fields are for KAAZING's WebSocket emulation over HTTP.
 	createParams wse.CreateResult
-	enveloped    []http1.Field // These are the headers of a request that was wrapped in the body of another.
+	enveloped    []http1.Field // enveloped holds the headers of a request that was wrapped in the body of another.
 }
 
-// A form is the protocol in which a request is made. It decides on the order and the wording of refusals.
+// A form is the protocol in which a request is made. It determines the order of the access checks and the format of
+// error responses.
 type form uint8
 
 const (
-	formHandshake form = iota // The request is a WebSocket handshake of RFC 6455.
-	formOuter                 // It is a WebSocket handshake that KAAZING's extended handshake will follow.
-	formInner                 // It is KAAZING's extended handshake, sent inside the WebSocket.
-	formEmulated              // It belongs to an emulated WebSocket.
-	formEvents                // It asks for an event stream.
-	formSite                  // It is any request, including an upgrade, for an HTTP handler such as the proxy.
-	formPlain                 // It is other plain HTTP, at a balancer or for the cookie helper.
-	formStream                // It stands for a TCP connection or a UDP peer, which sends no request.
+	formHandshake form = iota // An ordinary WebSocket handshake (RFC 6455).
+	formOuter                 // A WebSocket handshake that KAAZING's extended handshake will follow.
+	formInner                 // KAAZING's extended handshake, sent inside the WebSocket.
+	formEmulated              // A request of a WebSocket that is emulated over HTTP.
+	formEvents                // A request for an event stream.
+	formSite                  // Any request, including an upgrade, for an HTTP handler such as the proxy.
+	formPlain                 // Other plain HTTP: at a balancer, or for the cookie helper or the access policy file.
+	formStream                // A TCP connection or a UDP peer, which sends no HTTP request.
 	numForms
 )
 
@@ -77,13 +78,13 @@ type purpose uint8
 
 const (
 	forSession    purpose = 1 << iota // The request opens a WebSocket, event stream, upgrade, relay or raw stream.
-	forResponse                       // It asks for a single HTTP response.
-	forBalancer                       // It asks a balancer to choose a member.
-	forTunnel                         // It opens a reverse tunnel from another gateway.
-	forResumption                     // It reconnects to an event stream of package emulation.
-	forReturn                         // It resumes a session of package resume.
-	forAck                            // It acknowledges data of a resumable session, whose secret replaces a login.
-	forMessages                       // It carries messages of an existing session, or uses the cookie helper.
+	forResponse                       // The request asks for a single HTTP response.
+	forBalancer                       // The request asks a balancer to choose a member.
+	forTunnel                         // The request opens a reverse tunnel from another gateway.
+	forResumption                     // The request reconnects to an event stream of package emulation.
+	forReturn                         // The request resumes a session of package resume.
+	forAck                            // The request acknowledges data of a resumable session, whose secret replaces a login.
+	forMessages                       // The request carries messages of an existing session, or uses the cookie helper.
 
 	anyPurpose = forSession | forResponse | forBalancer | forTunnel | forResumption | forReturn | forAck | forMessages
 )
@@ -143,7 +144,8 @@ func (req *request) unwrapEnvelope(e *httpxe.Envelope) (err error) {
 	return err
 }
 
-// header is the first value of a header, nil when there is none.
+// header returns the first value of the named header, or nil. For a request that is wrapped in the body of another, the
+// inner headers take precedence.
 func (req *request) header(name string) []byte {
 	if req.via == httpxe.Enveloped {
 		if v, ok := http1.Find(req.enveloped, name); ok {
@@ -237,11 +239,11 @@ func (v *visit) TakeTarget() session.Target {
 	return t
 }
 
-// maxRequestID bounds an ID that a proxy in front has assigned, in bytes.
+// maxRequestID is the maximum length in bytes of a request ID that is accepted from a trusted proxy.
 const maxRequestID = 128
 
-// assignRequestID makes the request's ID the only value of its header in r, so that everything that forwards headers
-// forwards the ID. A request that is parsed again, after a wait or for a retry, keeps its ID.
+// assignRequestID sets the request ID header of r, replacing any other values, so that the ID is forwarded with the
+// other headers. A request that is parsed again, after a wait or for a retry, keeps its ID.
 func (x *exchange) assignRequestID(r *http1.Request) {
 	w, name := x.w, x.w.options.RequestIDHeader
 	if x.requestID == "" && x.t.Peer().Trusted {
@@ -258,7 +260,8 @@ func (x *exchange) assignRequestID(r *http1.Request) {
 	r.ReplaceHeaders(func(f http1.Field) bool { return headers.Alike(f.Name, name) }, http1.Field{Name: field[:len(name):len(name)], Value: field[len(name):]})
 }
 
-// receivedRequestID returns "" unless r has exactly one ID, of visible ASCII characters.
+// receivedRequestID returns the value of the named header. It returns "" unless r has exactly one such header, with at
+// most maxRequestID visible ASCII characters.
 func receivedRequestID(r *http1.Request, name string) string {
 	id, _ := r.Header(name)
 	if r.Count(name) != 1 || len(id) > maxRequestID || slices.ContainsFunc(id, func(c byte) bool { return c <= ' ' || c > '~' }) {

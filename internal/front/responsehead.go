@@ -107,7 +107,8 @@ func appendHead(dst []byte, status int, reason []byte, fields []http1.Field) []b
 	return dst
 }
 
-// countResponse notes the status of the response whose head is being sent, and counts it with its latency.
+// countResponse records the status of the response whose head is being sent, and updates the status and latency
+// metrics.
 func (v *visit) countResponse(status int) {
 	v.status = status
 	v.x.endPending()

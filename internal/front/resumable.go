@@ -9,7 +9,7 @@ import (
 	"github.com/kzfast/kzfast/internal/resume"
 )
 
-// This file starts resumable sessions (see package resume). The requests that resume them are handled in return.go.
+// This file starts resumable sessions (see package resume). [returnAttempt] serves the requests that resume them.
 
 // mayResumeAt reports whether a request at route might resume a session. That is so at a balancer, if the route enables
 // resumption (kz:client.grace), or if resumable sessions from before a reload may still exist.

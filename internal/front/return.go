@@ -16,9 +16,9 @@ import (
 	"github.com/kzfast/kzfast/wsproto"
 )
 
-// A return is a request with which a client resumes its session after losing the connection. It has to pass the
+// A client sends a resume request to continue its session after losing the connection. The request has to pass the
 // admission rules of the route in its URL, and then those of the session's route. It is served on the session's event
-// loop, or relayed to the member that holds the session (see returnrelay.go).
+// loop, or relayed to the member that holds the session (see [returnAttempt.relay]).
 
 // serveReturn serves a request that resumes a session. It reports false if the caller should serve the request as an
 // ordinary one, because it resumes nothing or its event stream no longer exists.
@@ -30,7 +30,8 @@ func (x *exchange) serveReturn(req *request) (then outcome, ok bool) {
 	return r.serve()
 }
 
-// A returnAttempt serves one return. It lives for one call, so a request that has waited gets a new one.
+// A returnAttempt serves one request that resumes a session. It is discarded when the request has to wait, and a new
+// one is created afterwards.
 type returnAttempt struct {
 	w     *Worker
 	conn  returnConn
@@ -38,8 +39,8 @@ type returnAttempt struct {
 	state *returnState
 }
 
-// A returnConn is what a [returnAttempt] needs of an HTTP connection, which may go to a WebSocket session, a relay or
-// another loop, or carry the rest of a response.
+// A returnConn has the methods of an HTTP connection that a [returnAttempt] uses. The connection may be handed to a
+// WebSocket session, a relay or another event loop, or may carry the rest of an interrupted response.
 type returnConn interface {
 	admitter
 	upgrader
@@ -49,7 +50,8 @@ type returnConn interface {
 	runVisit(v *visit, req *request, visitor httpsite.Visitor) outcome
 }
 
-// A returnState is what earlier attempts have found out about a request. It is part of the request's [admission].
+// A returnState records the results of earlier attempts to serve a resume request. It is part of the request's
+// [admission], so it survives a wait.
 type returnState struct {
 	ownerRefused      bool // The member that holds the session has refused our connection.
 	failed            bool // The request has failed to resume its session, and the metrics have counted the failure.
@@ -61,8 +63,8 @@ func newReturn(w *Worker, c returnConn, req *request) returnAttempt {
 	return returnAttempt{w: w, conn: c, req: req, state: &req.admission.returns}
 }
 
-// serve admits the client, and attaches it to its session or relays it. Its results are those of
-// [exchange.serveReturn].
+// serve admits a client that resumes a session, and attaches it to the session or relays it to the session's member.
+// The results are as for [exchange.serveReturn].
 func (r *returnAttempt) serve() (then outcome, ok bool) {
 	w, req := r.w, r.req
 	req.private = true
@@ -108,9 +110,9 @@ func returnPurpose(r *resume.Request) purpose {
 	return forReturn
 }
 
-// continueSession attaches a resuming client to its session on this loop. aliases identify the service in the
-// request's URL, which must be the session's. The result is also Resumed if admission has refused or delayed the
-// request, because the caller then has nothing left to do.
+// continueSession attaches a resuming client to its session on this event loop. aliases identify the service in the
+// request's URL, which must be the session's service. The result is also Resumed if admission has refused or delayed
+// the request, because the caller then has nothing left to do.
 func (r *returnAttempt) continueSession(aliases []Alias) (outcome, resume.Result) {
 	w, req := r.w, r.req
 	s := w.resumable.Find(req.resume.ID)
@@ -287,7 +289,7 @@ func (r *returnAttempt) sendSessionLost() outcome {
 	return ended
 }
 
-// servePreflight answers the CORS preflight of a request to resume, in place of the backend. Allowing any origin is
+// servePreflight responds to the CORS preflight of a resume request, in place of the backend. Allowing any origin is
 // safe: the request never reaches the backend, and its response repeats the CORS headers of the original one.
 func (r *returnAttempt) servePreflight() outcome {
 	w, req := r.w, r.req

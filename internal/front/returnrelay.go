@@ -23,15 +23,16 @@ type SessionOwners interface {
 	// Reach writes into a what is needed to proxy req to the member with the given instance ID. It reports false if that
 	// member is not online.
 	Reach(instance uint64, req *session.Request, a *Answer) bool
-	// DisplaceListener asks the other cluster members to close the disconnected GET stream of the Model Context Protocol
-	// session s. Unless it reports false, done learns within a few seconds, on any goroutine, whether one was closed.
+	// DisplaceListener asks the other cluster members to close the disconnected GET stream of the Model Context
+	// Protocol session s. If it reports true, it calls done within a few seconds, on any goroutine, with whether a
+	// stream was closed.
 	DisplaceListener(s resume.MCPSession, done func(hasEnded bool)) bool
 }
 
 // An OwnerState says whether the member that holds a resumable session is alive, as far as this member knows.
 type OwnerState uint8
 
-// These are the values of [OwnerState].
+// The states of the member that holds a session.
 const (
 	OwnerGone    OwnerState = iota // The session's member has died, left or restarted, or never existed.
 	OwnerUnknown                   // This member has only just started, and may not have heard of the other yet.

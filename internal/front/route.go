@@ -23,10 +23,9 @@ type Port struct {
 	FromMembers bool
 	Secure      bool // Secure is set if clients use TLS, whether it ends here or at a proxy in front.
 	Routes      atomic.Pointer[Routes]
-	// Head bounds request heads; the zero value is [Options.Head].
+	// Head limits the size of request heads. If it is the zero value, [Options.Head] applies.
 	Head http1.Limits
-	// Idle bounds the wait for the first byte of a connection; 0 is
-	// [Options.IdleTimeout].
+	// Idle bounds the wait for the first byte of a request. If it is 0, [Options.IdleTimeout] applies.
 	Idle time.Duration
 	// Forwarded wraps t so that it reports the client address which a trusted proxy or another member names in r. If
 	// Forwarded is nil, the peer is always the client.
@@ -48,8 +47,8 @@ type Port struct {
 	Successor func(t session.Transport) *Port
 }
 
-// head returns the port's size limits for request heads. If the port sets none, it returns the gateway-wide limits in
-// all.
+// head returns the port's size limits for request heads. If the port sets none, it returns the gateway-wide limits that
+// are passed in.
 func (p *Port) head(all *http1.Limits) http1.Limits {
 	if p.Head == (http1.Limits{}) {
 		return *all
@@ -60,19 +59,20 @@ func (p *Port) head(all *http1.Limits) http1.Limits {
 // Routes is the routing table of one port.
 type Routes = resolve.Routes[*Route]
 
-// A Route is one accept URI of a service, like a location of nginx. It is immutable but for the counters and flags of
-// [session.Route]. One of Service, Balancer, Meeting and Site serves its clients.
+// A Route is one accept URI of a service, like a location in nginx. It is immutable except for the counters and flags
+// of [session.Route]. Its clients are served by a session service, a balancer, a reverse tunnel acceptor or an HTTP
+// handler.
 type Route struct {
 	session.Route
 	Direct   string         // Direct is the URI to advertise if Accept has a wildcard address. If it is empty, Accept is advertised.
 	Balancer Balancer       // Balancer is set if the route is a balancer URI.
-	Meeting  TunnelAcceptor // Meeting is set if the route accepts reverse tunnels.
-	Site     httpsite.Site  // Site is set if the route serves plain HTTP requests.
+	Meeting  TunnelAcceptor // Set if the route accepts reverse tunnels.
+	Site     httpsite.Site  // The route's HTTP handler, if it serves plain HTTP requests.
 	Admin    bool           // Admin marks the Command Center, whose requests are not listed as sessions.
 	// IsHTTPProxy marks an http.proxy. Its backend may get CORS preflights and unusual methods and paths (see
 	// [http1.Request].Odd).
 	IsHTTPProxy bool
-	TakesOdd    bool // TakesOdd allows unusual methods and paths at a site that only redirects or ignores the path.
+	TakesOdd    bool // TakesOdd allows unusual methods and paths, for an HTTP handler that only redirects or ignores the path.
 	// Redirects marks an http.redirect, whose responses say "Vary: Origin" even if it allows every origin.
 	Redirects bool
 	Events    bool                  // Events is set if clients reach Service by server-sent events.
@@ -81,8 +81,8 @@ type Route struct {
 	Forwards  bool
 	Sticky    Stickiness
 	SecureURL string // SecureURL is the https URL of the same service, or empty if it has none.
-	Guard     Guard  // Guard authenticates clients. It is nil if the route has no realm.
-	// ForwardAuth is nil unless an authentication server judges each request.
+	Guard     Guard  // The authenticator of the route's realm, or nil if it has no realm.
+	// ForwardAuth is nil unless an authentication server authorizes each request.
 	ForwardAuth *ForwardAuth
 	// These fields are copied to [resolve.MatchCriteria], where they are documented.
 	ForwardsDots, NoConventions bool
@@ -90,7 +90,7 @@ type Route struct {
 	Mount                       string
 	ServesRoot                  func(method []byte) bool
 	Ownership                   *resolve.Ownership
-	// RefusalStatus is the error status of a Site that rejects every request. It is 0 for other routes.
+	// RefusalStatus is the error status of an HTTP handler that rejects every request. It is 0 for other routes.
 	RefusalStatus int
 	// SessionTimeout is the maximum lifetime of a login, or 0 for no limit. Service applies it to its sessions.
 	SessionTimeout time.Duration
@@ -99,7 +99,7 @@ type Route struct {
 	HasWildcard    bool           // Accept has a wildcard host, so a reload needs the host that each client has requested.
 
 	// Resumption configures resumable sessions, and is nil without kz:client.grace. If OnlyResumable is set, WebSockets
-	// that do not ask for resumption go to the site with the same path.
+	// that do not ask for resumption go to the HTTP handler with the same path.
 	Resumption    *resume.Options
 	OnlyResumable bool
 	Aliases       []Alias
@@ -108,19 +108,19 @@ type Route struct {
 	MaxBody      int64         // MaxBody is kz:request.body.max in bytes, or 0 for no limit.
 	Rate         int64         // Rate is tcp.maximum.outbound.rate in bytes per second, or 0 for no limit.
 	Subprotocols Subprotocols
-	// Request has the rules for request headers. Site or Service applies them to the route's own requests, and this
-	// package to other routes' requests whose URL could match this route. See owners.go.
+	// Request has the rules for request headers. The HTTP handler or the service applies them to the route's own
+	// requests. This package applies them to other routes' requests whose URL could match this route. See owners.go.
 	Request headers.Rules
 	// Response edits the headers of handshake responses, including a backend's refusals. It may be nil.
 	Response     *headers.Edit
-	SiteResponse *headers.Edit // SiteResponse edits the headers of responses that Site generates. It may be nil.
+	SiteResponse *headers.Edit // Edits the headers of responses that the HTTP handler generates. It may be nil.
 	Responses    *OwnResponses // Responses overrides [Options].Responses if it is not nil.
 	Compression  bool          // Compression enables permessage-deflate.
 	// BackendCompression enables permessage-deflate only if the backend agrees to it. It requires Forwards.
 	BackendCompression bool
-	Compresses         bool // Compresses (kz:compression) enables gzip and zstd for the responses of Site.
-	GRPC               bool // GRPC is set if Site forwards gRPC calls, whose request bodies have no idle timeout.
-	Strict             bool // Strict holds emulated WebSockets to the letter of their specification.
+	Compresses         bool // Compresses (kz:compression) enables gzip and zstd for the HTTP handler's responses.
+	GRPC               bool // GRPC is set if the HTTP handler forwards gRPC calls, whose request bodies have no idle timeout.
+	Strict             bool // Strict makes emulated WebSockets reject every deviation from their specification.
 	NoPlain            bool // NoPlain refuses plain RFC 6455 WebSockets.
 	NoExtended         bool // NoExtended turns off KAAZING's extended handshake.
 	NoEmulated         bool // NoEmulated turns off WebSocket emulation over HTTP requests.

@@ -21,19 +21,19 @@ type rule uint8
 
 const (
 	ruleCertificate rule = iota
-	ruleNetwork          // This precedes the login, so that a denied or flooding client costs no password check.
+	ruleNetwork          // Runs before the login, so that a denied or flooding client costs no password check.
 	ruleRate
 	rulePath
 	ruleAvailable
 	ruleOwners
 	ruleOrigin
-	ruleBody // This follows the origin check, so that the 413 has CORS headers.
+	ruleBody // Runs after the origin check, so that the 413 has CORS headers.
 	ruleForwardAuth
 	ruleLogin
 	ruleProtocol
 	ruleDrain
 	ruleMemory
-	ruleConnections // This comes last, because it reserves a connection slot.
+	ruleConnections // Runs last, because it reserves a connection slot.
 	numRules
 )
 
@@ -191,7 +191,7 @@ func checkOrigin(w *Worker, req *request) verdict {
 	})
 	if d.Verdict == origin.Refuse && req.isOwnPage(d.IsListed()) {
 		d.Verdict = origin.Allow
-		if req.form == formSite && !d.IsListed() { // No reload can disallow the site's own origin, so it need not be remembered.
+		if req.form == formSite && !d.IsListed() { // No reload can disallow the service's own origin, so it need not be stored.
 			d.Page = nil
 		}
 	}
@@ -224,7 +224,7 @@ func checkOuterOrigin(req *request) verdict {
 	return admitted
 }
 
-// ErrBodyTooLarge is the refusal of a request whose body exceeds [Route].MaxBody.
+// ErrBodyTooLarge is the 413 error for a request whose body exceeds [Route].MaxBody.
 var ErrBodyTooLarge = &http1.StatusError{Status: http.StatusRequestEntityTooLarge, Reason: "Request Entity Too Large", Err: errors.New("request body over the limit")}
 
 // checkBody refuses a request whose Content-Length exceeds kz:request.body.max. A chunked body is checked later, as it
@@ -238,8 +238,8 @@ func checkBody(_ *Worker, req *request) verdict {
 
 func exceeds(size, limit int64) bool { return limit > 0 && size > limit }
 
-// checkLogin has the route's guard check the credentials. For an extended handshake the check is left to the inner
-// request, which carries them.
+// checkLogin has the route's authenticator check the credentials. For an extended handshake the check is left to the
+// inner request, which carries them.
 func checkLogin(w *Worker, req *request) verdict {
 	route, a := req.route, req.admission
 	if route.Guard == nil {

@@ -32,7 +32,7 @@ type Signals struct {
 	Owed        []byte // Owed holds frames for the client that wait for the end of the server's current message.
 	Held        []byte // Held is the start of an incomplete client frame that may be a heartbeat.
 
-	lastRead uint32 // This is the loop's tick count when the client last sent data.
+	lastRead uint32 // lastRead is the event loop's tick count when the client last sent data.
 }
 
 // signalsOf returns the control messages that a handshake asks for, or nil if it asks for none.
@@ -218,8 +218,8 @@ const (
 	finalBinary = finBit | byte(wsproto.OpBinary)
 	maskBit     = 0x80
 
-	maxShortPayload = 125 // This is the longest payload whose length fits into the second byte.
-	length16        = 126 // This value of the second byte announces a 16-bit length.
+	maxShortPayload = 125 // The longest payload whose length fits into the second byte.
+	length16        = 126 // The value of the second byte that announces a 16-bit length.
 )
 
 // snapshot returns a copy of s that shares no mutable memory with it, or nil if s is nil.

@@ -14,7 +14,7 @@ func (x *exchange) serveSite(req *request) outcome {
 		return x.delay(req.raw)
 	}
 	if req.target.IsHandshake && x.w.mayResumeAt(req.route) {
-		// A resumable WebSocket may still exist after a reload has left only the site at this path.
+		// A resumable WebSocket may still exist after a reload has left only the HTTP handler at this path.
 		req.form, req.carrier, req.resume = formHandshake, session.WebSockets, resume.ParseHandshake(req.Head)
 		if then, ok := x.serveReturn(req); ok {
 			return then
@@ -68,7 +68,8 @@ func (x *exchange) startVisit(req *request) outcome {
 	return x.runVisit(v, req, x.w.visitSite(req.route, v))
 }
 
-// runVisit goes on from the site's first call, which has returned visitor.
+// runVisit continues serving req after the initial call to the HTTP handler, which has returned the given request
+// handler, or nil if its response is complete. It either finishes the response or starts forwarding the request body.
 func (x *exchange) runVisit(v *visit, req *request, visitor httpsite.Visitor) outcome {
 	v.request = nil
 	switch {
@@ -79,7 +80,7 @@ func (x *exchange) runVisit(v *visit, req *request, visitor httpsite.Visitor) ou
 		return answered
 	case v.call == callActive:
 		v.visitor = visitor
-	default: // the site is done with the visit
+	default: // The handler has already ended or aborted the response.
 		v.visitor = httpsite.NoVisitor{}
 	}
 	if x.visit == v {
@@ -89,7 +90,7 @@ func (x *exchange) runVisit(v *visit, req *request, visitor httpsite.Visitor) ou
 	return ended
 }
 
-// forwardEarly passes the part of the body that arrived with the request head to the site, and buffers any pipelined
+// forwardEarly gives the handler the part of the body that arrived with the request head, and buffers any pipelined
 // input.
 func (v *visit) forwardEarly(req *request) {
 	v.own()
@@ -154,8 +155,8 @@ func (x *exchange) beginVisit(req *request) *visit {
 	return v
 }
 
-// visitSite passes the request to the route's HTTP handler, or to the [DryRun] if there is one. It returns the receiver
-// of the request's further events.
+// visitSite passes the request to the route's HTTP handler, or to the [DryRun] if there is one. It returns the request
+// handler for further events.
 func (w *Worker) visitSite(route *Route, v *visit) httpsite.Visitor {
 	if w.dry != nil {
 		return w.dry.Visit(route, v)

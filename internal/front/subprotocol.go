@@ -19,9 +19,8 @@ type Subprotocols struct {
 	TokenMarker string
 }
 
-// choose picks the subprotocol of a session from the list a client
-// offers; ok is false when the client has to be refused. A service's own
-// subprotocols come first, in the service's order (protocol.md §1.7).
+// choose picks a session's subprotocol from the list that the client offers. The service's own subprotocols take
+// precedence, in the service's order (protocol.md §1.7). ok is false if the client has to be refused.
 func (s *Subprotocols) choose(offered []byte) (protocol string, ok bool) {
 	protocols, ok := s.candidates(offered, false)
 	if len(protocols) == 0 {

@@ -10,9 +10,9 @@ import (
 	"github.com/kzfast/kzfast/internal/util/reuse"
 )
 
-// A subrequest asks an authentication server whether to allow a client's request, and stores the response until that
-// request is answered. It goes through the ordinary HTTP proxy, and so gets connection pooling, pacing and retries. The
-// worker reuses it.
+// A subrequest asks an authentication server whether to allow a client's request, and stores the server's response
+// until the client's response begins. It goes through the ordinary HTTP proxy, and so gets connection pooling, pacing
+// and retries. The worker reuses it.
 type subrequest struct {
 	x    *exchange
 	auth *ForwardAuth
@@ -22,38 +22,39 @@ type subrequest struct {
 	state     subrequestState
 	retries   uint8
 	mark      reuse.Mark
-	visitor   httpsite.Visitor   // This is the proxy's handler for the subrequest. It is nil unless the subrequest is in flight.
-	companion httpsite.Companion // This is a connection that has carried the client's Kerberos or NTLM login.
+	visitor   httpsite.Visitor   // The proxy's request handler for the subrequest, or nil if it is not in flight.
+	companion httpsite.Companion // companion is a connection that has carried the client's Kerberos or NTLM login, or nil.
 
 	// These fields hold the authentication server's response.
 	status      int
-	fields      []http1.Field // These are all headers of a refusal, or only those for the backend after a 2xx.
+	fields      []http1.Field // fields holds all headers of a rejection, or only those meant for the backend after a 2xx.
 	text        []byte        // The names and values in fields point into text.
 	body        []byte        // The body is stored only for a refusal.
 	isTruncated bool          // The body was too large, and has been dropped.
 	user        string
-	cookies     []http1.Field // These Set-Cookie headers of a 2xx are copies, which outlive the subrequest.
+	cookies     []http1.Field // cookies holds copies of the Set-Cookie headers of a 2xx, which outlive the subrequest.
 }
 
 // A subject says which URL a subrequest asks about, because one request may need several checks at the same server.
 // The zero value means the URL as the client has sent it.
 type subject struct {
 	isSession bool   // The subrequest checks the resumed session, not the request itself.
-	otherHost string // This host is checked instead of the request's. See [resolve.Target.OtherHost].
+	otherHost string // otherHost, if set, is checked instead of the request's host. See [resolve.Target.OtherHost].
 }
 
 type subrequestState uint8
 
 const (
-	subrequestUnsent  subrequestState = iota // The next call of checkForwardAuth sends it.
-	subrequestSending                        // The call that sends it has not returned yet.
+	subrequestUnsent  subrequestState = iota // The next call of checkForwardAuth sends the subrequest.
+	subrequestSending                        // The call that sends the subrequest has not returned yet.
 	subrequestWaiting
 	subrequestAnswered
 	subrequestFailed
 )
 
 const (
-	// maxRefusalBody bounds the body that an authentication server sends to a client, in bytes.
+	// maxRefusalBody is the largest body of an authentication server's rejection, in bytes, that is forwarded to the
+	// client.
 	maxRefusalBody = 256 << 10
 	// maxPooledResponse is the largest response buffer, in bytes, that a subrequest retains when it returns to the pool.
 	maxPooledResponse = 4 << 10

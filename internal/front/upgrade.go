@@ -134,6 +134,6 @@ func (x *exchange) accept(req *request, came session.Arrival, location []byte) o
 	if len(early) > 0 {
 		handler.Data(early)
 	}
-	x.recycle() // This comes last, because early may point into a buffer of x.
+	x.recycle() // Recycle last, because early may point into a buffer of x.
 	return ended
 }

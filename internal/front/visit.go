@@ -14,9 +14,9 @@ import (
 	"github.com/kzfast/kzfast/wsproto"
 )
 
-// A visit is one request at an HTTP handler (a site), such as the proxy or the file server. It combines the roles of
-// net/http's ResponseWriter and request body. It is listed as a session until the response or the upgraded connection
-// ends, and the worker then reuses it.
+// A visit is one request at an HTTP handler, such as the proxy or the file server. It combines the roles of net/http's
+// ResponseWriter and request body. It is listed as a session until the response or the upgraded connection ends, and
+// the worker then reuses it.
 type visit struct {
 	session.Entry
 	delivery
@@ -27,15 +27,15 @@ type visit struct {
 	mark    reuse.Mark
 
 	// These fields describe the request.
-	request         *session.Request // The request is nil once Site.Visit has returned.
+	request         *session.Request // request is nil once the initial call to the HTTP handler has returned.
 	user            string
-	target          []byte // This is the request's host and path, encoded as a [session.Target].
+	target          []byte // target is the request's host and path, encoded as a [session.Target].
 	expiry          accessDeadline
 	body            http1.Body // body tracks how much of the request body is still to come.
-	bodySize        int64      // This counts the body bytes received so far, without chunk framing.
-	maxBody         int64      // This is the limit on bodySize, or 0 for no limit.
-	bodyDoneAt      time.Time  // This is when the body was complete, if it arrived later than the head.
-	retryLen        int        // This is the size of the request as buffered for a retry in exchange.in, or 0 if it cannot be retried.
+	bodySize        int64      // bodySize counts the body bytes received so far, without chunk framing.
+	maxBody         int64      // maxBody is the limit on bodySize, or 0 for no limit.
+	bodyDoneAt      time.Time  // bodyDoneAt is when the body was complete, if it arrived later than the head.
+	retryLen        int        // retryLen is the size of the request as buffered in exchange.in, or 0 if it cannot be retried.
 	bodyDone        bool       // The handler has received the whole request body.
 	paused          bool       // The handler has paused the reading of the request body.
 	http10          bool       // The client speaks HTTP/1.0.
@@ -46,14 +46,14 @@ type visit struct {
 	terms           resume.Terms
 
 	// These fields describe the response.
-	status   int // The status is 0 until the response head has been written.
+	status   int // status is 0 until the response head has been written.
 	framing  framing
 	offer    compression.Offer
-	encoding *encoding // The encoding is nil unless the body is being compressed.
+	encoding *encoding // encoding is nil unless the body is being compressed.
 	duplex   bool      // The handler keeps reading the request body while it responds.
-	pacer    *pacer    // The pacer is nil unless the route limits the outbound rate.
+	pacer    *pacer    // pacer is nil unless the route limits the outbound rate.
 	stopWake func()    // stopWake cancels the timer that lets a rate-limited response write again. It is nil if none is running.
-	bridge             // The bridge copies the bytes after a 101.
+	bridge             // The embedded bridge copies the bytes after a 101.
 }
 
 var _ httpsite.Visit = (*visit)(nil)
@@ -95,7 +95,7 @@ func (v *visit) reset() {
 	v.w, v.target, v.Entry, v.terms.Credentials = w, target, entry, credentials
 }
 
-// Tunnels reports whether the response was 101, after which bytes pass both ways. It has nothing to do with reverse tunnels.
+// Tunnels reports whether the response was 101, after which bytes are copied in both directions.
 func (v *visit) Tunnels() bool { return v.status == 101 }
 
 // Served returns the service's handler for this request, a [httpsite.Visitor].
@@ -130,7 +130,7 @@ func (v *visit) Drain(code wsproto.Code) bool {
 	return true
 }
 
-// Request returns the parsed request. It returns nil once the handler's initial call, Site.Visit, has returned.
+// Request returns the parsed request. It returns nil once the initial call to the HTTP handler has returned.
 func (v *visit) Request() *session.Request { return v.request }
 
 // Worker returns the worker of the event loop that serves the request.
@@ -149,7 +149,7 @@ func (v *visit) RemoteAddr() netip.AddrPort {
 func (v *visit) LocalAddr() netip.AddrPort { return v.x.localAddr() }
 
 // Reply returns the response for the handler to fill in. All requests on an event loop share this object, so each call
-// resets it, except during the handler's initial call, Site.Visit.
+// resets it, except during the initial call to the HTTP handler.
 func (v *visit) Reply() *http1.Reply {
 	if v.request == nil {
 		v.w.res.begin(v.delivery)
@@ -176,7 +176,7 @@ func (v *visit) finishWithReply() {
 	r := &v.w.res
 	v.editReply()
 	r.close = v.isLast() || v.http10 // This response has no keep-alive header, which HTTP/1.0 would need.
-	r.upgrade = false                // A site keeps the connection of a refused handshake under load too.
+	r.upgrade = false                // Do not close the connection after an HTTP handler has refused a handshake, even under load.
 	r.HTTP10 = v.http10
 	if v.offer.Enabled {
 		v.compressReply()
@@ -258,7 +258,8 @@ func (v *visit) Switch(reason []byte, fields []http1.Field, server session.Trans
 // An upgradedClient handles the events of a client's connection after a backend's 101 response has been forwarded.
 type upgradedClient struct{ *exchange }
 
-// ReadsToEnd has the transport deliver all that the client has sent, even if writing to it fails.
+// ReadsToEnd is a marker method. It makes the transport deliver all that the client has sent, even if a write to the
+// client fails.
 func (upgradedClient) ReadsToEnd() {}
 
 // IsClosing reports whether the WebSocket's closing handshake has begun.
@@ -288,7 +289,7 @@ func (v *visit) Resume() {
 	v.restartBodyTimer()
 }
 
-// End implements [httpsite.Visit]. It completes the response, and goes on to the connection's next request.
+// End implements [httpsite.Visit]. It completes the response, and continues with the connection's next request.
 func (v *visit) End() {
 	if v.deferEnd(callEnded) || v.postponeEnd() {
 		return

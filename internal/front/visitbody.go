@@ -9,7 +9,7 @@ import (
 	"github.com/kzfast/kzfast/internal/session"
 )
 
-// This file frames and paces the response body. visitdata.go has the request body.
+// This file frames and rate limits the response body.
 
 var (
 	nameContentLength = []byte("Content-Length")
@@ -18,8 +18,8 @@ var (
 	lastChunk         = []byte("0\r\n\r\n")
 )
 
-// Stream sends the status and headers in [visit.Reply], for a body of length bytes that follows by Write or SendFile. A
-// negative length means unknown.
+// Stream sends the status and headers in [visit.Reply]. The body of length bytes follows in calls of Write or SendFile.
+// A negative length means unknown.
 func (v *visit) Stream(length int64) {
 	w := v.w
 	r := &w.res
@@ -49,7 +49,8 @@ func (v *visit) Stream(length int64) {
 	v.restartHalfCloseTimer()
 }
 
-// addFraming adds the fields that tell the client where a streamed body and the connection end.
+// addFraming adds the headers that tell the client where a streamed body ends, and whether the connection closes
+// afterwards.
 func (v *visit) addFraming(length int64) {
 	r := &v.w.res
 	if length >= 0 {
@@ -191,8 +192,8 @@ func (v *visit) Room() int {
 // A pacer is a token bucket that limits a response to tcp.maximum.outbound.rate. The kernel can pace a socket too, but
 // only on Linux, and not a single HTTP/2 stream.
 type pacer struct {
-	rate   int64 // The rate is in bytes per second.
-	tokens int   // This many bytes may be written. It is negative after a larger write.
+	rate   int64 // rate is in bytes per second.
+	tokens int   // tokens is how many bytes may be written now. It is negative after a larger write.
 	filled time.Time
 }
 

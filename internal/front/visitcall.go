@@ -16,7 +16,7 @@ const (
 	callNone     callState = iota
 	callActive             // The handler is running, and has not ended the request.
 	callEnded              // The handler has completed a streamed response with End.
-	callAnswered           // The handler has submitted a whole response with Answer.
+	callAnswered           // The handler has submitted a complete response in one piece.
 	callCut                // The handler has aborted the response with Cut.
 )
 

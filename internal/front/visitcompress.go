@@ -20,11 +20,11 @@ type encoding struct {
 	stream  compression.Stream
 	history compression.History
 	source  http1.Body   // source parses the framing of the bytes that the handler writes.
-	head    *pendingHead // These response headers are held back until it is decided whether to compress. It is nil afterwards.
+	head    *pendingHead // head holds the response headers until it is decided whether to compress. It is nil afterwards.
 
 	yielding bool            // The response is queued for the event loop's shared compressor.
-	backlog  *buffers.Buffer // The backlog holds writes that wait to be compressed, or is nil.
-	taken    int             // This many bytes of the backlog have been compressed.
+	backlog  *buffers.Buffer // backlog holds the writes that wait to be compressed, or is nil.
+	taken    int             // taken is how many bytes of the backlog have been compressed.
 	ended    bool            // The handler has called End, which takes effect after the backlog.
 }
 
@@ -264,7 +264,7 @@ func (k *KeptEncoding) restore(v *visit) {
 
 // A pendingHead is a response head that is held back until the first bytes of the body show whether to compress it.
 type pendingHead struct {
-	text    []byte // This is the head to send if the body stays uncompressed.
+	text    []byte // text is the response head to send if the body stays uncompressed.
 	chunked bool   // The handler writes the body in chunked encoding.
 }
 

@@ -8,7 +8,7 @@ import (
 	"github.com/kzfast/kzfast/internal/session"
 )
 
-// data handles bytes from the client: the request body, pipelined requests, or those of an upgraded connection.
+// data handles bytes from the client: the request body, pipelined requests, or the traffic of an upgraded connection.
 func (v *visit) data(p []byte) {
 	if v.Tunnels() {
 		v.fromClient(p)
@@ -167,8 +167,8 @@ func (v *visit) outlastsHalfClose() bool { return v.visitor != nil && v.visitor.
 // isHalfClosed reports whether the client has half-closed after a complete request.
 func (v *visit) isHalfClosed() bool { return v.x.halfClosed && v.bodyDone }
 
-// restartHalfCloseTimer restarts the time in which the response to a half-closed client must make progress. The client may have
-// closed its socket altogether, which only a write would show.
+// restartHalfCloseTimer restarts the timeout within which the response to a half-closed client must make progress. The
+// client may have closed its socket altogether, which only a write would show.
 func (v *visit) restartHalfCloseTimer() {
 	if v.isHalfClosed() && !v.outlastsHalfClose() {
 		v.x.t.SetTimeout(halfCloseLinger)

@@ -50,8 +50,8 @@ func (v *visit) cancel(why session.End) {
 	x.abort(reset)
 }
 
-// Close aborts the request. A proxied WebSocket gets a Close frame with code and reason, and any other connection is
-// reset.
+// Close aborts the request. A proxied WebSocket gets a Close frame with code and reason, or is closed normally if one
+// of its sides has already ended. Any other connection is reset.
 func (v *visit) Close(code wsproto.Code, reason string) {
 	if v.closeWebSocket(code, reason) {
 		return

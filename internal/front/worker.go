@@ -21,14 +21,14 @@ type Options struct {
 	Server string
 	// Responses has the error pages and headers for routes that have none of their own. It may be nil.
 	Responses *OwnResponses
-	// Head bounds request heads.
+	// Head limits the size of request heads.
 	Head http1.Limits
-	// RequestIDHeader is the header in which each request gets an ID; empty for none.
+	// RequestIDHeader is the name of the header in which each request gets an ID. If it is empty, no IDs are assigned.
 	RequestIDHeader string
 	// Heartbeats makes the gateway echo the heartbeat messages of kzfast's clients on WebSockets that go through an HTTP
 	// proxy service.
 	Heartbeats bool
-	// HeadTimeout bounds the time from a request's first byte to its last.
+	// HeadTimeout bounds the time from the first byte of a request head to its last.
 	HeadTimeout time.Duration
 	// IdleTimeout bounds the wait for a request's first byte, at a port that sets no timeout.
 	IdleTimeout time.Duration
@@ -54,8 +54,8 @@ type Options struct {
 	// Holding reports whether new requests on t may be delayed during a binary upgrade; see [Worker.Hold]. All event loops
 	// call it. If it is nil, none are delayed.
 	Holding func(t session.Transport) bool
-	// ResetOnExit sets whether the kernel resets the connection, instead of closing it in order, when the process ends.
-	// nil does nothing.
+	// ResetOnExit sets whether the kernel resets the connection t, instead of closing it normally, when the process
+	// exits. It may be nil.
 	ResetOnExit func(t session.Transport, reset bool)
 	// Refused, if not nil, is called for each refused client, on the client's event loop.
 	Refused func(*Refusal)
@@ -65,7 +65,7 @@ type Options struct {
 	// Arrived, if not nil, is called for each client that connects to a service's own accept URI, whether it is admitted
 	// or not. It runs on the client's event loop. isRelayed says that the client has come through another member.
 	Arrived func(c Client, isRelayed bool)
-	// Logger receives the few log lines of workers; nil is slog.Default().
+	// Logger receives the workers' log messages. If it is nil, slog.Default() is used.
 	Logger *slog.Logger
 
 	strays *emulation.Strays
@@ -104,11 +104,11 @@ type Worker struct {
 
 	exchanges   reuse.List[exchange]
 	visits      reuse.List[visit]
-	records     reuse.List[AccessRecord] // These are the access log records.
+	records     reuse.List[AccessRecord] // records is the free list of access log records.
 	subrequests reuse.List[subrequest]
 
 	compressor compressor
-	chunkSize  [20]byte // This is scratch for a chunk's size line. A local array would escape to the heap.
+	chunkSize  [20]byte // chunkSize is scratch memory for a chunk's size line. A local array would escape to the heap.
 
 	date     [dateLen]byte
 	dateUnix int64
@@ -118,8 +118,8 @@ type Worker struct {
 	extended  extendedHandler
 
 	redirects    redirectRate
-	silent       atomic.Int32 // This counts the connections that have not sent a request yet.
-	holding      atomic.Bool  // New requests at sites are delayed for a binary upgrade. See Hold.
+	silent       atomic.Int32 // silent counts the connections that have not sent a request yet.
+	holding      atomic.Bool  // New requests for HTTP handlers are delayed for a binary upgrade. See Hold.
 	noHeartbeats atomic.Bool  // Proxied WebSockets get no heartbeats, ahead of a rollback. See RetireHeartbeats.
 }
 
@@ -130,20 +130,20 @@ type scratch struct {
 	answer  Answer
 	cors    []http1.Field
 	upgrade session.Upgrade
-	agreed  session.HandshakeResponse // This stands in for the backend's response if no backend is asked.
+	agreed  session.HandshakeResponse // agreed stands in for the backend's handshake response if no backend is asked.
 
-	serving           *buffers.Buffer // This is the input buffer that exchange.serveHeld is working through.
+	serving           *buffers.Buffer // serving is the input buffer that exchange.serveHeld is working through.
 	request           request
-	target, continued target // These are the targets of the request and of the session that it resumes.
+	target, continued target // The routing results of the request and of the session that it resumes.
 	envelope          httpxe.Envelope
 	res               response
 	url               []byte
 	text              []byte
 
-	requestIDField []byte // This holds the name and value of the request ID header in req.
+	requestIDField []byte // requestIDField holds the name and value of the request ID header in req.
 	asking         subrequestScratch
 
-	calling session.Transport // This is the connection whose HTTP handler is running, or nil. It is reset if the handler panics.
+	calling session.Transport // calling is the connection whose HTTP handler is running, or nil. It is reset if the handler panics.
 }
 
 // resetScratch clears the scratch memory after a panic, which may have left it inconsistent.
@@ -154,12 +154,11 @@ func (w *Worker) resetScratch() {
 	*c = compressor{spent: c.spent, queue: c.queue, scheduled: c.scheduled}
 }
 
-// Silent is the number of connections that have not brought a request yet. It is safe for any
-// goroutine.
+// Silent returns the number of connections that have not sent a request yet. It is safe for any goroutine.
 func (w *Worker) Silent() int { return int(w.silent.Load()) }
 
-// Hold sets whether new requests at sites are delayed, so that the new process serves them after a binary upgrade. It
-// is safe for any goroutine.
+// Hold sets whether new requests for HTTP handlers are delayed, so that the new process serves them after a binary
+// upgrade. It is safe for any goroutine.
 func (w *Worker) Hold(hold bool) { w.holding.Store(hold) }
 
 // NewWorker returns the worker for l, the event loop with the given index.
@@ -179,7 +178,7 @@ func NewWorker(l session.Loop, index int, o *Options) *Worker {
 	return w
 }
 
-// full reports that the gateway has no room for another session.
+// full reports whether the gateway has no room for another session.
 func (w *Worker) full() bool { return w.options.Full != nil && w.options.Full() }
 
 // reportArrival calls Options.Arrived for a client that has connected to a service's own URI, rather than to a

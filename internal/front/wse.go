@@ -27,7 +27,7 @@ func newWSEHandler(w *Worker) wseHandler {
 	return wseHandler{w: w, uploads: reuse.NewList(w.Reuse, maxIdleUploads, (*upload).reset)}
 }
 
-// A wseConn is what a [wseHandler] needs of an HTTP connection.
+// A wseConn has the methods of an HTTP connection that a [wseHandler] uses.
 type wseConn interface {
 	streamer
 	uploadConn
@@ -38,9 +38,9 @@ type wseConn interface {
 // A wseState is the part of an HTTP connection's state that belongs to WebSocket emulation. At most one of up and poll
 // is set.
 type wseState struct {
-	up      *upload              // The current request uploads messages.
-	poll    *longPoll            // The current request waits for messages.
-	session *emulation.WebSocket // The last request belonged to this session. It is nil after any other request.
+	up      *upload              // up is set while the current request uploads messages.
+	poll    *longPoll            // poll is set while the current request waits for messages.
+	session *emulation.WebSocket // session is the emulated WebSocket of the last request. It is nil after any other request.
 }
 
 // isActive reports whether an upload or a long poll is in progress.
@@ -76,7 +76,7 @@ func (s *wseState) abort() {
 	}
 }
 
-// serve serves a request whose body has been buffered. That is any request but a plain upload; see
+// serve serves a WebSocket emulation request whose body has been buffered. Only plain uploads are not buffered; see
 // [wseHandler.upstream].
 func (h *wseHandler) serve(c wseConn, req *request) outcome {
 	req.form, req.purpose = formEmulated, forMessages
@@ -237,7 +237,8 @@ func (h *wseHandler) stream(c streamer, s *emulation.WebSocket, req *request) ou
 	return ended
 }
 
-// longPoll answers a downstream request with the queued messages of s, or makes it wait for the next one.
+// longPoll responds to a downstream request with the queued messages of s, or makes the request wait for the next
+// message.
 func (h *wseHandler) longPoll(c wseConn, s *emulation.WebSocket, req *request) outcome {
 	p := c.newLongPoll(*req.delivery)
 	if !p.Begin(s, p, new(req.streamParams())) {
@@ -254,7 +255,7 @@ func (h *wseHandler) longPoll(c wseConn, s *emulation.WebSocket, req *request) o
 type longPoll struct {
 	emulation.Poll
 	delivery
-	x *exchange // An interface would put the poll of each idle client into a larger size class.
+	x *exchange // x has a concrete type, because an interface would put each idle client's poll into a larger size class.
 }
 
 func (x *exchange) newLongPoll(d delivery) *longPoll { return &longPoll{delivery: d, x: x} }

@@ -22,8 +22,8 @@ type upload struct {
 	mark  reuse.Mark
 }
 
-// An uploadConn is what an [upload] needs of its HTTP connection: to read a body that does not arrive at once, to
-// respond, and to go on with the next request.
+// An uploadConn has the methods of an HTTP connection that an [upload] uses to read a body in pieces, to respond, and
+// to continue with the next request.
 type uploadConn interface {
 	emulated() *wseState
 	buffered() *inputBuffer

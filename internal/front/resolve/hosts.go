@@ -10,7 +10,7 @@ import (
 // A HostRole says in which part of a forwarded request the backend sees a host name.
 type HostRole uint8
 
-// These are the values of [HostRole].
+// The roles of a host name in a forwarded request.
 const (
 	HostMentioned HostRole = iota // The host appears only in a forwarding header or in the path.
 	HostSent                      // The host is in the Host header, and comes from the request or a trusted proxy.

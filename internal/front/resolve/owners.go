@@ -11,8 +11,9 @@ import (
 	"github.com/kzfast/kzfast/internal/session"
 )
 
-// Backends disagree about which hosts and paths are the same: to some, /ADMIN/x and /admin;v=1/x are /admin/x, and
-// admin.example.com:1 is admin.example.com. The owners of a target are the routes that it belongs to in any such reading.
+// Backends disagree about which hosts and paths are equal: some treat /ADMIN/x and /admin;v=1/x as /admin/x, and
+// admin.example.com:1 as admin.example.com. The owners of a target are the other routes that it matches under any such
+// normalization.
 
 // Ownership decides whether a route's access rules also apply to requests that match another route. For example, a
 // request for /ADMIN matches the route /, but must pass the login of /admin, because the backend may ignore case. It is
@@ -26,12 +27,12 @@ type Ownership struct {
 	Restricts bool
 	// Backends are the sorted addresses to which the route forwards requests.
 	Backends []string
-	// IsForAnyHost says that the host of the accept URI is 0.0.0.0 or [::].
+	// IsForAnyHost is set if the host of the accept URI is 0.0.0.0 or [::].
 	IsForAnyHost bool
 	// IsForSite is set if the route handles the WebSockets of an http.proxy service. It has that service's rules, and may
 	// have more.
 	IsForSite bool
-	// PassedHosts are the hosts that a client can name to its backend in a forwarding header.
+	// PassedHosts says which hosts in a client's forwarding headers reach the route's backend.
 	PassedHosts headers.PassedHosts
 }
 
@@ -92,8 +93,8 @@ type location struct {
 	otherHosts hostList
 	path       []byte
 	kind       Kind
-	below      []byte // This is the escaped path after the route's prefix. It is unknown when a reload routes a session again.
-	lacksHost  bool   // The request has no host, so the backend will choose its default site.
+	below      []byte // below is the escaped path after the route's prefix. It is unknown when a reload routes a session again.
+	lacksHost  bool   // The request has no host, so the backend will choose its default virtual host.
 }
 
 // appendOwners appends the other routes that a backend could match the location to. own describes the route that

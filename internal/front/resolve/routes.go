@@ -27,7 +27,7 @@ type MatchCriteria struct {
 	Forwards      bool // The route forwards handshakes to its backend, including those for paths below its own.
 	ForwardsDots  bool // The route forwards paths with "." or ".." segments if they stay within its prefix.
 	TakesOdd      bool // The route accepts unknown methods and escaped slashes. See [http1.Request].Odd.
-	TakesOddReads bool // This is like TakesOdd, but only for GET and HEAD.
+	TakesOddReads bool // TakesOddReads is like TakesOdd, but only for GET and HEAD.
 	OnlyResumable bool // The route takes only resumable WebSockets. Others go to the HTTP route with the same path.
 	HasWildcard   bool // The host of the accept URI has a wildcard.
 	NoEmulated    bool // WebSocket emulation is turned off.
@@ -36,8 +36,8 @@ type MatchCriteria struct {
 	// Subpaths reports whether a balancer passes rest, a decoded path below its own, on to the member. If it is nil, no
 	// path is passed on.
 	Subpaths func(rest []byte) bool
-	// ServesRoot reports whether the route serves a request with the given method for exactly Path. If it is nil, the route
-	// does.
+	// ServesRoot reports whether the route serves a request with the given method for exactly Path. If it is nil, the
+	// route serves every method there.
 	ServesRoot func(method []byte) bool
 	// Mount identifies how an http.proxy route maps paths to backend URLs: routes with equal values map them alike. It is
 	// empty if that is unknown.
@@ -57,7 +57,7 @@ func (r *MatchCriteria) servesBelow(rest []byte) bool {
 // A Kind is the protocol for which a route is looked up.
 type Kind uint8
 
-// These are the values of [Kind].
+// The protocols for which a route is looked up.
 const (
 	KindHTTP      Kind = iota // The request is plain HTTP.
 	KindWebSocket             // The request is a WebSocket handshake.
@@ -86,15 +86,16 @@ type Routes[R Route] struct {
 	// Proof returns the response to the ACME HTTP-01 challenge at path, or nil for any other path. All event loops call
 	// it. It may be nil.
 	Proof func(path []byte) []byte
-	// Confines reports whether a decoded path with dot segments stays within route, however its backend reads it. It is needed
-	// if a route has ForwardsDots.
+	// Confines reports whether a decoded path with dot segments stays within route, however the backend normalizes it.
+	// It must be set if a route has ForwardsDots.
 	Confines func(route R, authority, path []byte) bool
 	// AppendOwnersAt is like [Router.AppendOwners], but for an alternative host or path, such as a forwarded host. The
 	// result includes the route that matches literally. It must be set if any route has an [Ownership].
 	AppendOwnersAt func(dst []R, own R, host, path []byte, kind Kind, role HostRole) (_ []R, ok bool)
 	// UnusedLengths has bit n%64 set if no route's path ends in a slash and has n bytes. It saves most requests a lookup.
 	UnusedLengths uint64
-	// HasSeveralHosts says that a forwarded host can name another route than the request's own host does.
+	// HasSeveralHosts is set if routes differ by host, so that a forwarded host could match another route than the
+	// request's own host does.
 	HasSeveralHosts bool
 }
 

@@ -48,7 +48,7 @@ type Target[R Route] struct {
 	IsOfSession bool
 	Fault       *http1.StatusError // Fault is the error to respond with if Place is PlaceMalformed.
 
-	// These are the origins named by the Origin header, the X-Origin header and the query. Each is nil if it is absent.
+	// The origins named by the Origin header, the X-Origin header and the query. Each is nil if it is absent.
 	Origin, XOrigin, OriginParam []byte
 
 	// These fields are parsed from requests of KAAZING's emulation protocols.
@@ -60,19 +60,19 @@ type Target[R Route] struct {
 	head            *http1.Request
 	client          Client[R]
 	routes          *Routes[R]
-	traits          MatchCriteria // This caches Route.MatchCriteria().
-	kind            Kind          // This is the protocol for which the routes in Owners were looked up.
+	traits          MatchCriteria // traits caches Route.MatchCriteria().
+	kind            Kind          // kind is the protocol for which the routes in Owners were looked up.
 	isOriginClaimed bool          // No browser has vouched for the origin. See distrustEmbedded.
 	found           R             // found is the route that the URL matched: Route, or the balancer that has chosen Route.
 	otherHosts      hostList
-	sessionHost     []byte // This is the host at which a resumed session began, if the request names another host of the same route.
+	sessionHost     []byte // sessionHost is the host at which a resumed session began, if the request names another host of its route.
 	scratch         []byte
 }
 
 // A Place is the kind of endpoint that a request has been routed to.
 type Place uint8
 
-// These are the values of [Place].
+// The kinds of endpoint to which a request can be routed.
 const (
 	PlaceNone          Place = iota // No route matches.
 	PlaceSite                       // The route serves HTTP requests, including upgrades.
@@ -283,7 +283,7 @@ func (t *Target[R]) public(route R, own []byte) (host []byte, secure bool) {
 	return host, IsSecureScheme(scheme)
 }
 
-// IsSecureScheme reports whether the scheme that a proxy names means TLS. Traefik says wss for a handshake.
+// IsSecureScheme reports whether a scheme from a forwarding header implies TLS. Traefik sends wss for a handshake.
 func IsSecureScheme(scheme []byte) bool { return http1.IsOneOf(scheme, "https", "wss") }
 
 // Describe copies the method, host and path into r, which is the service's view of the request.
@@ -294,7 +294,8 @@ func (t *Target[R]) Describe(r *session.Request) {
 	if route.IsHTTPProxy || route.Forwards {
 		r.Host, r.Secure = t.RawPublicHost(t.Route)
 	}
-	// r.Target costs an allocation, so it is set only if a reload will need it. Requests at sites store their own copy.
+	// r.Target costs an allocation, so it is set only if a reload will need it. Requests for HTTP handlers store their
+	// own copy.
 	if t.Place == PlaceSite {
 		return
 	}
