@@ -9,11 +9,11 @@ import (
 	"github.com/kzfast/kzfast/internal/members"
 )
 
-// New makes the affinity of each balancer service.
+// New returns the balancers of a member, with the sticky cookie settings of each balancer service in o.Config.
 func New(o Options) (*Balancers, error) {
 	l := &Balancers{Options: o, cookies: make(map[string]*balance.Affinity), bound: make(map[string]*balance.Affinity)}
 	for _, s := range o.Config.Services {
-		if s.Broadcast != nil && s.Broadcast.Resume > 0 { // the first names are there after four times the skew
+		if s.Broadcast != nil && s.Broadcast.Resume > 0 { // A new member knows its first event IDs after 4 times the skew. 6 adds a margin.
 			l.known = max(l.known, 6*s.Broadcast.ResumeSkew)
 		}
 		if s.Type != "balancer" || s.Balancer.Affinity == balance.NoAffinity {
@@ -31,7 +31,7 @@ func New(o Options) (*Balancers, error) {
 	return l, nil
 }
 
-// Activate applies the configuration to the table of targets, which all generations share.
+// Activate applies this configuration's settings to the table of targets, which is shared across reloads.
 func (l *Balancers) Activate() {
 	l.Table.OnlyObserves.Store(l.Config.Gateway.ObservesIllMembers)
 	l.Table.Configure(l.Config.Gateway.RebalanceRate > 0, l.bound)
@@ -62,8 +62,8 @@ func (l *Balancers) affinityKeys() (keys []balance.Key, err error) {
 		keys = append(keys, balance.Key{ID: byte(id), Secret: k.Key})
 	}
 	if c.AffinityKeyFile == "" {
-		// It signs if the cluster has no key. f95c439 signed with it even if there was one: such
-		// a cookie counts until the client's next visit, which replaces it.
+		// The key derived from the cluster name signs cookies if the cluster has no key. Builds such as f95c439 signed
+		// with it even if there was one, so their cookies stay valid until the client's next request replaces them.
 		keys = append(keys, balance.DeriveKey(c.Name))
 	}
 	return keys, nil

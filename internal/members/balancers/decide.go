@@ -9,43 +9,44 @@ import (
 	"github.com/kzfast/kzfast/internal/front"
 )
 
-// facts are what the decision knows about a client, the service and this member.
+// facts holds the inputs of [decide]: what is known about the client, the service and this member.
 type facts struct {
-	query      balance.Query // the class, policy and affinity, and the members that the client has tried
+	query      balance.Query // query has the class, policy and affinity, and the members that the client has tried.
 	kind       front.ClientKind
-	follows    bool     // it follows redirects, and returns to the balancer
-	optional   bool     // it also accepts a 101, and its redirect would keep the scheme
-	canRetry   bool     // it is moving, and still has its old connection
-	innerLogin bool     // it logs in inside the WebSocket, which only works before a redirect
-	relayed    bool     // another member relays it, or so it says
-	newcomers  []string // members that do not know its position in a feed yet
+	follows    bool     // The client follows redirects, and reconnects to the balancer after a disconnect.
+	optional   bool     // The client also accepts a 101 instead of a redirect, and the redirect would not change the scheme.
+	canRetry   bool     // The client is migrating and still has its old connection, so it can be refused safely.
+	innerLogin bool     // The client logs in inside the WebSocket, which works with a redirect but not with a relay.
+	relayed    bool     // The request claims to be relayed by another member. The claim is not verified.
+	newcomers  []string // newcomers lists the members that joined too recently to know the client's cursor in a feed.
 
 	mode   conf.BalancerMode
-	policy balance.Policy // as configured
+	policy balance.Policy // policy is the configured policy, even if a query overrides it.
 
-	full      bool // there is no room for the two connections of a relay
-	overLimit bool // there is none for the client's own connection either
-	storm     bool // the clients of a lost member are reconnecting
-	surplus   bool // rebalancing wants moving clients on other members
+	full      bool // This member has no room for the two connections of a relay.
+	overLimit bool // This member has no room even for the client's own connection.
+	storm     bool // The clients of a failed member are reconnecting all at once.
+	surplus   bool // This member has more than its share of clients, so a migrating client should go elsewhere.
 }
 
-// A table is the members' targets, as far as one client can use them. The picks return nil if there is no target.
+// A table holds the cluster's load balancing targets, as seen by one client. The pick methods return nil if no target
+// is available.
 type table interface {
-	pick(q balance.Query) *balance.Target     // for a redirect
-	pickNear(q balance.Query) *balance.Target // for a client that stays connected to this member
-	pickOwn(q balance.Query) *balance.Target  // for such a client that cannot be relayed
-	visitor() balance.Visitor                 // who the client is to the table; asked only for a redirect, since it costs a system call
+	pick(q balance.Query) *balance.Target     // Chooses the target of a redirect.
+	pickNear(q balance.Query) *balance.Target // Chooses a target for a client that stays connected here, to be served or relayed.
+	pickOwn(q balance.Query) *balance.Target  // Chooses a target on this member, for a client that cannot be relayed.
+	visitor() balance.Visitor                 // Identifies the client by address. It costs a system call, so only redirects use it.
 	canServe(t *balance.Target) bool
 	relayAddress(t *balance.Target) (netip.AddrPort, bool)
 }
 
-// A decision is what happens to a client, and why.
+// A decision says whether a client is served, relayed, redirected or refused, at which target, and why.
 type decision struct {
 	action  front.Action
 	reason  reason
-	target  *balance.Target // nil for a refusal
-	addr    netip.AddrPort  // of a relay
-	visitor balance.Visitor // of a redirect
+	target  *balance.Target // target is nil if the client is refused.
+	addr    netip.AddrPort  // addr is the address to dial for a relay.
+	visitor balance.Visitor // The identity of the client. It is set only for a redirect.
 }
 
 // A reason explains to an operator why a client is redirected, is not redirected, or is refused.
@@ -65,13 +66,14 @@ const (
 	reasonNoTarget   reason = "no member is available"
 )
 
-// decide is the balancer's decision, as specified by docs/reference/balancer.md. It depends on its arguments alone, and
-// leaves counters, cookies and I/O to its caller. The table is a type parameter so that passing it allocates nothing.
+// decide chooses a target for a client, and whether to serve, relay, redirect or refuse it, as specified by
+// docs/reference/balancer.md. Its picks update the table's balancing state, unless the query is a preview. Metrics,
+// cookies and the response are left to the caller. The table is a type parameter so that passing it allocates nothing.
 func decide[T table](f *facts, targets T) decision {
 	redirects, why := f.redirects()
 	switch {
 	case f.relayed && !redirects:
-		// The name of a target leads to a balancer. After a refusal, the relaying member tries another target.
+		// A target's host name has led the relay to a balancer. If we refuse, the relaying member tries another target.
 		q := f.query
 		q.Affinity = balance.NoAffinity
 		return serveOrRefuse(f, q, targets, reasonRelayed)
@@ -86,7 +88,8 @@ func decide[T table](f *facts, targets T) decision {
 	for !redirects {
 		t := targets.pickNear(q)
 		if t == nil || slices.Contains(q.Avoid, t.Member) {
-			// The client may trust a member's certificate that this member does not.
+			// No member can be reached from here. A TLS client is redirected, because it may trust a member's
+			// certificate that this member does not.
 			redirects, why = q.Secure && f.mode != conf.RelayAll, reasonNoRelay
 			break
 		}
@@ -103,7 +106,7 @@ func decide[T table](f *facts, targets T) decision {
 		// Skipping an optional redirect saves a connection and a TLS handshake, unless a configured mode or policy asks for it.
 		maySkip := f.optional && f.mode == conf.RedirectOrRelay && f.policy == balance.Auto && !f.full
 		if maySkip && f.storm {
-			q.Policy = balance.Local // affinity to a live member still holds
+			q.Policy = balance.Local // Prefer this member. Affinity to a live member still takes precedence.
 		}
 		q.Visitor = targets.visitor()
 		if t := targets.pick(q); t != nil && maySkip && targets.canServe(t) {
@@ -113,7 +116,7 @@ func decide[T table](f *facts, targets T) decision {
 		}
 	}
 
-	if f.newcomers != nil { // a gap is better than no feed
+	if f.newcomers != nil { // Try again with the new members too: a gap in the feed is better than a refusal.
 		anyMember := *f
 		anyMember.newcomers = nil
 		return decide(&anyMember, targets)
@@ -121,9 +124,10 @@ func decide[T table](f *facts, targets T) decision {
 	return decision{reason: reasonNoTarget}
 }
 
-// serveOrRefuse decides on a client that can be neither redirected nor relayed.
+// serveOrRefuse serves a client that can be neither redirected nor relayed on this member, if possible, and otherwise
+// refuses it.
 func serveOrRefuse[T table](f *facts, q balance.Query, targets T, why reason) decision {
-	if !f.overLimit { // a member is full once its last place is taken, possibly by this very client
+	if !f.overLimit { // Being full is no reason to refuse, because this client may have taken the last slot.
 		if t := targets.pickOwn(q); t != nil && targets.canServe(t) {
 			return decision{action: front.ActionServe, reason: why, target: t}
 		}
@@ -131,8 +135,9 @@ func serveOrRefuse[T table](f *facts, q balance.Query, targets T, why reason) de
 	return decision{reason: why}
 }
 
-// redirects reports whether the client is sent to a member's own address, instead of staying connected to this member.
-// Most libraries do not follow a redirect, or never return from it (docs/dev/decisions.md, "Only clients that return are redirected").
+// redirects reports whether the client is redirected to a member's own address, instead of staying connected to this
+// member, and why. Most libraries do not follow a redirect, or do not reconnect to the balancer afterwards
+// (docs/dev/decisions.md, "Only clients that return are redirected").
 func (f *facts) redirects() (bool, reason) {
 	isEvents := f.kind == front.ClientEvents
 	switch {

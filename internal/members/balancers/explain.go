@@ -16,14 +16,15 @@ import (
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 )
 
-// previews is how many clients are imagined to tell the chance of each target.
+// previews is the number of simulated clients from which the probability of each target is estimated.
 const previews = 1000
 
 var actions = map[front.Action]string{
 	front.ActionNone: "none", front.ActionRedirect: "redirect", front.ActionServe: "serve", front.ActionRelay: "relay",
 }
 
-// Explain implements [admin.Balancer]. It calls [decide] with preview queries, which the table does not count.
+// Explain implements [admin.Balancer]. It reports where a client would be sent and why, without changing the balancing
+// state.
 func (l *Balancers) Explain(question api.Question) (c api.Choice, err error) {
 	i := slices.IndexFunc(l.list, func(b *balancer) bool { return b.uri == question.Balancer })
 	if i < 0 {
@@ -48,7 +49,8 @@ func (b *balancer) explain(sq *front.Query) (c api.Choice, d decision) {
 		c.Target = d.target.URI
 	}
 	sent := make(map[*balance.Target]int)
-	// The chances are those of a new client, unless that would give the chosen target none because of a verdict.
+	// Estimate the probabilities for a client without a cookie. Keep the cookie if the chosen member is avoided as
+	// unhealthy, because its probability would otherwise be 0.
 	if d.target == nil || !b.all.Table.Avoids(d.target.Member) {
 		f.query.Cookie = balance.Cookie{}
 	}
@@ -71,7 +73,8 @@ func (b *balancer) explain(sq *front.Query) (c api.Choice, d decision) {
 	return c, d
 }
 
-// speaks says what decides between the targets that are in order.
+// speaks explains why the eligible target p was or was not chosen in the decision d. chance is the target's estimated
+// probability.
 func (b *balancer) speaks(q *balance.Query, p *balance.Prospect, d decision, chance float64) string {
 	chosen, here := p.Target == d.target, d.action == front.ActionServe
 	isNamed := q.Cookie.Outcome(p.Target) == balance.Hit
@@ -102,14 +105,14 @@ func (b *balancer) speaks(q *balance.Query, p *balance.Prospect, d decision, cha
 	return "the policy " + conf.Word(b.conf.Policy) + " may choose it"
 }
 
-// An imagined client has an address and nothing else.
+// An imagined is a simulated client that has only an IP address.
 type imagined netip.Addr
 
 // RemoteAddr implements [front.Client].
 func (i imagined) RemoteAddr() netip.AddrPort { return netip.AddrPortFrom(netip.Addr(i), 0) }
 
-// imagine makes the request of the client that is asked about. It follows redirects only
-// when it is no plain WebSocket.
+// imagine builds the balancer query for the simulated client that question describes. A WebSocket client is assumed not
+// to follow redirects.
 func imagine(question *api.Question, class balance.Class) (*front.Query, error) {
 	sq := &front.Query{Request: new(http1.Request), Secure: question.Secure, Transport: imagined(question.Client)}
 	switch kind := question.Kind; {

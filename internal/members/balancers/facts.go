@@ -21,13 +21,13 @@ func (b *balancer) facts(sq *front.Query, now time.Time) facts {
 	}
 	isSite := b.class == balance.HTTP
 	f.query.IsPlain = sq.Client == front.ClientHTTP
-	// A site redirects every upgrade, also that of a browser, which follows no redirect.
+	// A balancer for HTTP handlers redirects every upgrade, even that of a browser, which will not follow the redirect.
 	mayNotFollow := sq.Client == front.ClientEmulated || (sq.Client == front.ClientPlain && !f.follows)
 	f.query.MayNotArrive = f.query.IsPlain || (isSite && mayNotFollow)
 	f.query.IsMoving = wishes.IsMoving
 	f.canRetry = f.query.IsMoving && b.policy == balance.Local
 	f.optional = f.follows && sq.Client == front.ClientPlain && b.class == balance.WS && secure == sq.Secure && wishes.IsOptional
-	if redirects, _ := f.redirects(); !redirects || f.optional { // reads the counters of all loops, which a redirect can do without
+	if redirects, _ := f.redirects(); !redirects || f.optional { // Full reads every loop's counters, so skip it for a mandatory redirect.
 		f.full = b.all.Full()
 		f.overLimit = f.full && b.all.OverLimit()
 	}
@@ -47,7 +47,7 @@ func (b *balancer) facts(sq *front.Query, now time.Time) facts {
 	return f
 }
 
-// A clientTable is the cluster's [table] for one client.
+// A clientTable implements [table] for one client, on top of the cluster's table of targets.
 type clientTable struct {
 	*balancer
 	client front.Client
@@ -67,7 +67,8 @@ func (c clientTable) visitor() balance.Visitor {
 	return balance.VisitorAt(c.client.RemoteAddr().Addr())
 }
 
-// canServe reports whether t is a service of this member, and the client has a certificate if t requires one.
+// canServe reports whether the client can be served at t without a relay: t is a local service other than an HTTP
+// handler, and the client has a certificate if t requires one.
 func (c clientTable) canServe(t *balance.Target) bool {
 	r := c.all.RouteOf[t.URI]
 	if !t.Local || r == nil || r.Site != nil {
@@ -77,12 +78,12 @@ func (c clientTable) canServe(t *balance.Target) bool {
 	return c.verified || !verified(at.Service, at.Accept) || accept.CertificateOn(c.client) != nil
 }
 
-// relayAddress returns the address of t, if the client can be relayed there.
+// relayAddress returns the address of t, and reports whether the client can be relayed there.
 func (c clientTable) relayAddress(t *balance.Target) (netip.AddrPort, bool) {
-	if r := c.all.RouteOf[t.URI]; t.Local && (r == nil || r.Site == nil) { // a site needs a request in its own name, even here
+	if r := c.all.RouteOf[t.URI]; t.Local && (r == nil || r.Site == nil) { // A local HTTP handler is relayed to, as it needs its own host and path.
 		return netip.AddrPort{}, false
 	}
-	// Without a cluster key, other members cannot be told whose certificate the client has.
+	// Without a cluster key, the relay cannot vouch for the client's certificate to another member.
 	losesLogin := c.all.Vouchers == nil && accept.CertificateOn(c.client) != nil && c.all.Logins.Certificates()
 	addr, ok := c.all.Dial.Address(t.Host, t.Port)
 	return addr, ok && !losesLogin && c.all.Relays.Reach(t)

@@ -7,7 +7,7 @@ import (
 	"github.com/kzfast/kzfast/internal/front"
 )
 
-// Preview is Balance with a query that nothing counts. It sets no cookie.
+// Preview is a dry run of Balance: it fills in a and explains the choice, but changes no counters and sets no cookie.
 func (b *balancer) Preview(sq *front.Query, a *front.Answer) api.Choice {
 	c, d := b.explain(sq)
 	b.answer(d, sq, a, time.Now())

@@ -14,7 +14,8 @@ import (
 	"github.com/kzfast/kzfast/internal/operators/report"
 )
 
-// Balance implements [front.Balancer]. It carries out what [decide] returns.
+// Balance implements [front.Balancer]. It writes the result of [decide] into a, sets the sticky cookie, and updates the
+// metrics.
 func (b *balancer) Balance(sq *front.Query, a *front.Answer) {
 	if sq.Chosen != nil && b.repeat(sq, a) {
 		return
@@ -28,7 +29,7 @@ func (b *balancer) Balance(sq *front.Query, a *front.Answer) {
 		f.query.Visitor = d.visitor
 		b.count(&f.query, d.target, sq.Client, d.action)
 		b.remember(&f.query, d.target, sq.Client, a, now)
-	case d.reason == reasonSurplus: // the client is still connected, so there is no refusal to report
+	case d.reason == reasonSurplus: // The client still has its old connection, so this is not reported as a refusal.
 	case d.reason == reasonFull:
 		b.refuse(sq, front.NoRoom, a.NoneStatus)
 	case b.unserved, d.reason == reasonRelayed:
@@ -42,8 +43,8 @@ func (b *balancer) Balance(sq *front.Query, a *front.Answer) {
 	}
 }
 
-// repeat fills a with the answer that the client got before it had to wait, and reports whether that target still takes
-// clients. It looks the route up again, because a reload may have replaced it.
+// repeat fills a with the decision that was made before the request had to wait. It reports false if that target no
+// longer accepts the client. It looks the route up again, because a reload may have replaced it.
 func (b *balancer) repeat(sq *front.Query, a *front.Answer) bool {
 	chosen := sq.Chosen
 	t := b.all.Table.LocalTarget(b.uri, chosen.Target)
@@ -56,11 +57,11 @@ func (b *balancer) repeat(sq *front.Query, a *front.Answer) bool {
 	return true
 }
 
-// answer fills a from d, except for the cookie.
+// answer fills in a from the decision d, except for the sticky cookie.
 func (b *balancer) answer(d decision, sq *front.Query, a *front.Answer, now time.Time) {
 	a.Location, a.SetCookie, a.Action, a.NoneStatus = a.Location[:0], a.SetCookie[:0], d.action, b.none
 	a.AlwaysSetsCookie = false
-	a.NoResponseTimeout = b.class == balance.HTTP // a back end may say nothing before it has news
+	a.NoResponseTimeout = b.class == balance.HTTP // An HTTP backend may not respond until it has data to send.
 	t := d.target
 	if d.action == front.ActionRedirect || d.reason == reasonOptional {
 		ua, _ := sq.Request.Header("User-Agent")
@@ -86,8 +87,9 @@ func (b *balancer) answer(d decision, sq *front.Query, a *front.Answer, now time
 	}
 }
 
-// count notes where a client was sent, and whether its cookie led there. Plain requests are not awaited there: monitors and
-// crawlers may follow no redirect, and sites report only upgrades.
+// count updates the metrics for a client that is sent to t, including whether its sticky cookie was honored. It records
+// a redirect as pending, unless the client may never be seen to arrive: monitors and crawlers may not follow redirects,
+// and HTTP handlers report only upgrades.
 func (b *balancer) count(q *balance.Query, t *balance.Target, client front.ClientKind, how front.Action) {
 	sticky := q.Cookie.Outcome(t)
 	if sticky != balance.NoCookie {
@@ -118,9 +120,9 @@ func (b *balancer) count(q *balance.Query, t *balance.Target, client front.Clien
 	}
 }
 
-// remember adds the cookie that leads the client back to the member of t. One
-// that was redirected gets it each time, because the date in it tells when that
-// was. HTTP clients ask for many things in a moment: their cookie does not tell.
+// remember sets the sticky cookie for the member of t in a, if the client needs a new one. A redirected WebSocket
+// client always gets one, because its timestamp records the time of the redirect. Plain HTTP clients make many requests
+// at once, so their cookie does not record redirects.
 func (b *balancer) remember(q *balance.Query, t *balance.Target, client front.ClientKind, a *front.Answer, now time.Time) {
 	if b.cookies == nil {
 		return
@@ -132,14 +134,14 @@ func (b *balancer) remember(q *balance.Query, t *balance.Target, client front.Cl
 		date = b.cookies.Sent(&q.Cookie, t, now)
 	case q.Cookie.NeedsNewTimestamp(t):
 		a.AlwaysSetsCookie = true
-	case isRedirect && !q.MayNotArrive: // an event stream, whose arrival is awaited
+	case isRedirect && !q.MayNotArrive: // An event stream whose redirect is tracked as pending always gets a cookie.
 	case !b.cookies.Due(&q.Cookie, t, now):
 		return
 	}
 	a.SetCookie = b.cookies.AppendSetCookie(a.SetCookie, t, q.Secure, date)
 }
 
-// complain says at most once a second that clients are turned away.
+// complain records that a client was refused because no target is available, and logs a warning at most once a second.
 func (b *balancer) complain(q *front.Query, now time.Time) {
 	b.refuse(q, front.NoTarget, cmp.Or(b.none, http.StatusServiceUnavailable))
 	last := b.complained.Load()
@@ -158,7 +160,7 @@ func (b *balancer) complain(q *front.Query, now time.Time) {
 	}
 }
 
-// refuse notes for operators that a client was turned away.
+// refuse adds a refused client to the list that "kzfast refusals" shows.
 func (b *balancer) refuse(q *front.Query, why front.Reason, status int) {
 	b.all.Refusals.Add(&front.Refusal{
 		Reason: why, Route: b.Route, Client: q.Transport, Host: q.Request.Authority, Path: q.Path, Status: status,
