@@ -9,30 +9,32 @@ import (
 	"time"
 )
 
-// A Sender is a kind of gateway that announces itself in the group.
+// A Sender classifies a gateway whose announcements arrive in the multicast group.
 type Sender uint8
 
 // The kinds of senders.
 const (
 	Self      Sender = iota
-	Member           // of this cluster
-	OtherName        // it has our key, and another cluster name
-	OtherKey         // its signature does not verify; without a key, the cluster name signs
+	Member           // Another member of this cluster.
+	OtherName        // A gateway with our key, but another cluster name.
+	OtherKey         // A gateway whose signature is invalid: it has another key or, without keys, another cluster name.
 	numSenders
 )
 
 const (
-	recentFor  = 13 * time.Second // allows for one lost announcement
-	maxSenders = 64               // of each kind
+	recentFor  = 13 * time.Second // How long a sender is remembered. It allows for one lost announcement.
+	maxSenders = 64               // The maximum number of remembered senders of each kind.
 )
 
-// senders remembers who was heard when. The zero value is ready to use, and safe for any goroutine.
+// senders records when each source address last sent an announcement. The zero value is ready to use, and safe for any
+// goroutine.
 type senders struct {
 	mu    sync.Mutex
 	heard [numSenders]map[netip.AddrPort]time.Time
 }
 
-// record notes the result of parsing a datagram.
+// record classifies and stores the sender of a datagram. err is the result of parsing the datagram, and isOwn says that
+// this member has sent it.
 func (s *senders) record(from netip.AddrPort, isOwn bool, err error) {
 	kind := Member
 	switch {
@@ -53,8 +55,8 @@ func (s *senders) record(from netip.AddrPort, isOwn bool, err error) {
 	s.heard[kind][from] = time.Now()
 }
 
-// Recent returns the source addresses of the senders of one kind that were heard in the last 13 s, sorted. Those of members
-// have their cluster port.
+// Recent returns the sorted source addresses of the given kind that have sent an announcement in the last 13 s. A
+// member's address has its cluster port.
 func (s *senders) Recent(kind Sender) []netip.AddrPort {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -2,8 +2,8 @@ package udp
 
 import "golang.org/x/sys/unix"
 
-// Duplicate returns a second Socket for the same kernel socket, which stays open until both are closed.
-// It must not overlap with [Socket.Rejoin].
+// Duplicate returns a second Socket for the same kernel socket, which stays open until both are closed. It must not run
+// concurrently with [Socket.Rejoin].
 func Duplicate(s *Socket) (*Socket, error) {
 	fd, err := unix.FcntlInt(uintptr(s.FD()), unix.F_DUPFD_CLOEXEC, 0)
 	if err != nil {

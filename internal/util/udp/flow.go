@@ -8,23 +8,25 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// A Flow has the two ends of a datagram. The zone of an address is the index of an interface.
+// A Flow holds the remote and the local address of a datagram. An IPv6 zone in either is a numeric interface index.
 type Flow struct {
 	Remote netip.AddrPort
-	// Local is the address of this host that a datagram was sent to, and from which a reply must leave. It is zero if the
-	// system is to choose: for a multicast or broadcast datagram, on a socket with one address, and on systems but Linux.
+	// Local is the address of this host to which the datagram was sent, and which a reply must have as its source. It
+	// is zero if the system should choose the source: for a multicast or broadcast datagram, on a socket bound to one
+	// address, and on systems other than Linux.
 	Local netip.Addr
 }
 
-// A packetInfo is what the kernel reports about the arrival of a datagram. What it does not report is zero.
+// A packetInfo holds the kernel's IP_PKTINFO or IPV6_PKTINFO data for a received datagram. Fields that the kernel does
+// not report are zero.
 type packetInfo struct {
-	destination netip.Addr // in the IP header
-	local       netip.Addr // see Flow.Local
-	index       int        // of the interface
+	destination netip.Addr // destination is the destination address in the IP header.
+	local       netip.Addr // local is the source address for a reply. See Flow.Local.
+	index       int        // index identifies the interface on which the datagram arrived.
 }
 
-// Send sends one datagram without waiting. If the local address cannot be used, such as a floating one that has moved to
-// another host, the system chooses one. Safe for any goroutine.
+// Send sends one datagram without blocking. If f.Local cannot be used as the source, such as a floating IP that has
+// moved to another host, the system chooses the source. Send is safe for any goroutine.
 func (s *Socket) Send(data []byte, f Flow) error {
 	var fault error
 	err := s.raw.Write(func(fd uintptr) bool {
@@ -57,6 +59,6 @@ func zoneIndex(a netip.Addr) uint32 {
 	if a.Zone() == "" {
 		return 0
 	}
-	index, _ := strconv.Atoi(a.Zone()) // This package has written it.
+	index, _ := strconv.Atoi(a.Zone()) // Zones in a Flow are always numeric.
 	return uint32(index)
 }

@@ -11,14 +11,14 @@ import (
 
 var errNoInterface = errors.New("no such network interface")
 
-// A Host is a view of this host's interfaces that many sockets share, so that the kernel is asked once. The zero value
-// reads them at its first use. It is not safe for several goroutines.
+// A Host caches this host's network interfaces and their multicast groups, so that many sockets can share one query to
+// the kernel. The zero value reads them on first use. It is not safe for concurrent use.
 type Host struct {
 	interfaces []net.Interface
-	groups     map[int][]net.Addr // by the index of an interface
+	groups     map[int][]net.Addr // groups caches the joined multicast groups, by interface index.
 }
 
-// find returns the first interface that fits, or errNoInterface.
+// find returns the first interface for which fits reports true, or errNoInterface.
 func (h *Host) find(fits func(net.Interface) bool) (*net.Interface, error) {
 	if h.interfaces == nil {
 		all, err := netif.Links()
@@ -38,11 +38,12 @@ func (h *Host) byName(name string) (*net.Interface, error) {
 	return h.find(func(i net.Interface) bool { return i.Name == name })
 }
 
-// mayHaveGroup is false if no socket of this host has joined group on i, which find has listed.
+// mayHaveGroup reports false if it is certain that no socket on this host has joined group on the interface i. i must
+// come from find.
 func (h *Host) mayHaveGroup(i *net.Interface, group netip.Addr) bool {
 	groups, known := h.groups[i.Index]
 	if !known {
-		groups, _ = i.MulticastAddrs() // none if the system does not tell
+		groups, _ = i.MulticastAddrs() // The list is empty if the system does not report groups.
 		h.groups[i.Index] = groups
 	}
 	return len(groups) == 0 || slices.ContainsFunc(groups, func(a net.Addr) bool { return a.String() == group.WithZone("").String() })

@@ -5,21 +5,22 @@ import (
 	"net/netip"
 )
 
-// A KeptMembership is what a snapshot holds of a socket's group, because the kernel forgets an interface that is gone.
-// Releases up to 1.7.0 leave it zero.
+// A KeptMembership is the snapshot of a socket's multicast group membership, for a binary upgrade. It is needed because
+// the kernel forgets an interface that has been removed. Releases up to 1.7.0 leave it zero.
 type KeptMembership struct {
-	Index   int    // of the interface on which the socket has joined; 0 while that is gone
-	Name    string // of that interface
-	Awaited string // the interface for which that one is a substitute; "" for none
+	Index   int    // Index identifies the interface on which the socket has joined. It is 0 while that interface is missing.
+	Name    string // Name is the name of the interface on which the socket has joined.
+	Awaited string // Awaited names the missing interface for which the current one is a substitute, or is empty.
 }
 
-// Keep describes the socket's membership. It must not overlap with [Socket.Rejoin].
+// Keep returns the snapshot of the socket's multicast group membership. It must not run concurrently with
+// [Socket.Rejoin].
 func (s *Socket) Keep() KeptMembership {
 	return KeptMembership{Index: s.joinedOn.Index, Name: s.joinedOn.Name, Awaited: s.awaited}
 }
 
-// Restore continues the membership of an inherited socket, and must precede [Socket.Receive]. group and name are as for
-// [Socket.Rejoin].
+// Restore sets the multicast group membership of an inherited socket from the snapshot k. Call it before
+// [Socket.Receive]. group and name are as for [Socket.Rejoin].
 func (s *Socket) Restore(k KeptMembership, group netip.Addr, name string) {
 	s.joinedOn = net.Interface{Index: k.Index, Name: k.Name}
 	s.awaited = k.Awaited
@@ -30,5 +31,6 @@ func (s *Socket) Restore(k KeptMembership, group netip.Addr, name string) {
 	s.setScope(group, name, index)
 }
 
-// AllowSubstitute lets the next [Socket.Rejoin] follow the routes if the socket's interface is gone.
+// AllowSubstitute lets the next [Socket.Rejoin] choose another interface from the routing table, if the socket's own
+// interface has been removed.
 func (s *Socket) AllowSubstitute() { s.maySubstitute = true }

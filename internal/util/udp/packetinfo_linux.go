@@ -8,13 +8,15 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// requestPacketInfo has the kernel report the destination of each datagram. An IPv6 socket may receive IPv4 too.
+// requestPacketInfo asks the kernel to report the destination address of each datagram. It sets the options of both
+// families, because an IPv6 socket may receive IPv4 too.
 func (s *Socket) requestPacketInfo() {
 	s.setOption(unix.IPPROTO_IP, unix.IP_PKTINFO, 1)
 	s.setOption(unix.IPPROTO_IPV6, unix.IPV6_RECVPKTINFO, 1)
 }
 
-// refuseOtherMemberships saves the work of reading datagrams that the socket's [groupScope] would drop.
+// refuseOtherMemberships tells the kernel not to deliver datagrams of groups that only other sockets have joined. That
+// saves reading datagrams which the socket's [groupScope] would drop.
 func (s *Socket) refuseOtherMemberships(group netip.Addr) {
 	if group.Is4() {
 		s.setOption(unix.IPPROTO_IP, unix.IP_MULTICAST_ALL, 0)
@@ -23,13 +25,14 @@ func (s *Socket) refuseOtherMemberships(group netip.Addr) {
 	}
 }
 
-// setOption ignores errors: an IPv4 socket has no IPv6 options, and Linux before 4.20 has no IPV6_MULTICAST_ALL.
+// setOption sets a socket option. It ignores errors, because an IPv4 socket has no IPv6 options, and Linux before 4.20
+// has no IPV6_MULTICAST_ALL.
 func (s *Socket) setOption(level, name, value int) {
 	_ = s.raw.Control(func(fd uintptr) { _ = unix.SetsockoptInt(int(fd), level, name, value) })
 }
 
-// parsePacketInfo reads the control messages of a datagram. An IPv4 datagram on an IPv6 socket has both kinds, of which
-// only IP_PKTINFO tells a broadcast address from one of this host.
+// parsePacketInfo parses the control messages of a datagram. An IPv4 datagram on an IPv6 socket has both IP_PKTINFO and
+// IPV6_PKTINFO. IP_PKTINFO is preferred, because only it distinguishes a broadcast address from a local one.
 func parsePacketInfo(control []byte) (p packetInfo) {
 	for len(control) >= unix.SizeofCmsghdr {
 		h, data, rest, err := unix.ParseOneSocketControlMessage(control)
@@ -46,10 +49,11 @@ func parsePacketInfo(control []byte) (p packetInfo) {
 	return p
 }
 
-// packetInfo4 finds only the destination if the datagram was queued before IP_PKTINFO was set.
+// packetInfo4 converts an IP_PKTINFO message. Only the destination is set if the datagram was queued before the option
+// was turned on.
 func packetInfo4(info *unix.Inet4Pktinfo) packetInfo {
 	p := packetInfo{destination: netip.AddrFrom4(info.Addr), index: int(info.Ifindex)}
-	if info.Spec_dst == info.Addr { // They differ for a multicast or broadcast datagram.
+	if info.Spec_dst == info.Addr { // The two addresses differ for a multicast or broadcast datagram.
 		p.local = p.destination
 	}
 	return p
@@ -66,8 +70,8 @@ func packetInfo6(info *unix.Inet6Pktinfo) packetInfo {
 	return p
 }
 
-// sourceControl returns the control message that sends a datagram from local. Unless that has a zone, the routes choose
-// the interface, which need not be the one on which the request arrived.
+// sourceControl returns the control message that makes local the source address of a datagram. Unless local has a zone,
+// the routing table chooses the interface, which may differ from the one on which the request arrived.
 func sourceControl(local netip.Addr) []byte {
 	if local.Is4() {
 		return unix.PktInfo4(&unix.Inet4Pktinfo{Spec_dst: local.As4()})

@@ -4,7 +4,8 @@ package udp
 
 import "net/netip"
 
-// On these systems, the kernel matches a datagram with the socket's own memberships, and chooses the source of a reply.
+// Systems other than Linux need no packet info: the kernel delivers only the groups that the socket itself has joined,
+// and chooses the source address of a reply.
 
 func (s *Socket) requestPacketInfo()                {}
 func (s *Socket) refuseOtherMemberships(netip.Addr) {}

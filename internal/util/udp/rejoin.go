@@ -9,10 +9,12 @@ import (
 	"syscall"
 )
 
-// Rejoin renews the socket's membership of group if it has ended with its interface. It leaves a membership that stands
-// alone, so that no datagram is lost, and does nothing for a unicast address. Without the name of an interface, the socket
-// stays with the one on which it has joined, wherever the routes lead later. While that is gone, the first call after [Duplicate]
-// or [Socket.AllowSubstitute] lets the routes choose a substitute. Calls must not overlap.
+// Rejoin joins the multicast group again if the socket's membership has ended because its interface was removed. It
+// leaves an intact membership alone, so that no datagram is lost, and does nothing for a unicast address.
+//
+// name is the configured interface. If it is empty, the socket stays on the interface on which it first joined, even if
+// the routing table changes. While that interface is missing, the first call after [Duplicate] or
+// [Socket.AllowSubstitute] chooses a substitute from the routing table. Calls must not run concurrently.
 func (s *Socket) Rejoin(host *Host, group netip.Addr, name string) error {
 	group = group.Unmap()
 	if !group.IsMulticast() {
@@ -28,7 +30,8 @@ func (s *Socket) Rejoin(host *Host, group netip.Addr, name string) error {
 	return err
 }
 
-// renew moves the membership to the interface on which it belongs.
+// renew joins group on the named interface, or else on the socket's original one, unless the socket is already a member
+// there. isJoined says whether the socket has a membership now.
 func (s *Socket) renew(host *Host, group netip.Addr, name string, isJoined bool) error {
 	if !isJoined {
 		s.leave(group)
@@ -40,7 +43,7 @@ func (s *Socket) renew(host *Host, group netip.Addr, name string, isJoined bool)
 		return s.joinByRoute(group)
 	}
 	on, err := host.byName(name)
-	if isJoined && (on == nil || on.Index == s.joinedOn.Index) { // a renamed interface keeps its members
+	if isJoined && (on == nil || on.Index == s.joinedOn.Index) { // A renamed interface keeps its memberships.
 		return nil
 	}
 	if err == nil {
@@ -65,26 +68,28 @@ func (s *Socket) findMembership(host *Host, group netip.Addr) error {
 	return err
 }
 
-// isMember tells the socket's own membership from those of other programs: only a member cannot join again.
+// isMember reports whether this socket, rather than another program, has joined group on the given interface. It tests
+// that by joining, which fails for a member.
 func (s *Socket) isMember(host *Host, on *net.Interface, group netip.Addr) bool {
 	if !s.mayBeMember(on.Index, group) || !host.mayHaveGroup(on, group) {
 		return false
 	}
 	m := membershipOf(s.UDPConn, group)
 	if err := m.JoinGroup(on, groupAddr(group)); err != nil {
-		// In IPv6, FreeBSD tells a member EINVAL. It and macOS also refuse an interface that cannot multicast.
+		// For IPv6, FreeBSD returns EINVAL to a member. FreeBSD and macOS also refuse an interface without multicast,
+		// so not every error means membership.
 		return errors.Is(err, syscall.EADDRINUSE) || errors.Is(err, syscall.EINVAL)
 	}
-	_ = m.LeaveGroup(on, groupAddr(group)) // it has just joined
+	_ = m.LeaveGroup(on, groupAddr(group)) // Undo the test join.
 	return false
 }
 
-// leave ends the membership, and remembers the name of its interface.
+// leave drops the socket's membership of group, but remembers the name of its interface.
 func (s *Socket) leave(group netip.Addr) {
 	if s.joinedOn.Index == 0 {
 		return
 	}
-	// Linux counts a dead membership against a limit of 20. Other systems have dropped it.
+	// Linux counts a membership on a removed interface against its limit of 20. Other systems have already dropped it.
 	_ = membershipOf(s.UDPConn, group).LeaveGroup(&s.joinedOn, groupAddr(group))
 	s.joinedOn.Index = 0
 }
@@ -99,12 +104,12 @@ func (s *Socket) moveTo(on *net.Interface, group netip.Addr) error {
 	return nil
 }
 
-// joinByRoute joins as [Listen] does.
+// joinByRoute joins group on the interface that the routing table chooses, as [Listen] does.
 func (s *Socket) joinByRoute(group netip.Addr) error {
-	_ = leaveRouted(s.UDPConn, group) // in IPv6, a dead membership would prevent this one
+	_ = leaveRouted(s.UDPConn, group) // For IPv6, a stale membership would make the join fail.
 	if err := joinRouted(s.UDPConn, group); err != nil {
 		return fmt.Errorf("group %s: %w", group, err)
 	}
-	_ = s.findMembership(new(Host), group) // or the next Rejoin does
+	_ = s.findMembership(new(Host), group) // If this fails, the next Rejoin finds the interface.
 	return nil
 }

@@ -7,23 +7,24 @@ import (
 
 // A groupScope says which multicast datagrams are meant for a socket.
 //
-// The socket of a group is bound to the wildcard address, so Linux gives it every group that any socket of the host has
-// joined, from every interface. Turning IP_MULTICAST_ALL off is not enough: it leaves the datagrams that are queued, and
-// its IPv6 twin ignores the interface. It would also silence a feed whose group arrives on an interface that another
-// program has joined it on.
+// A multicast socket is bound to the wildcard address, so Linux delivers to it every group that any socket on the host
+// has joined, from every interface. Turning IP_MULTICAST_ALL off is not enough: it does not affect queued datagrams,
+// and IPV6_MULTICAST_ALL ignores the interface. It would also silence a feed that arrives on an interface where only
+// another program has joined the group.
 type groupScope struct {
 	group netip.AddrPort
-	index int // of the interface on which the socket is a member; 0 while that is gone
+	index int // index identifies the interface on which the socket has joined. It is 0 while that interface is missing.
 }
 
-// unknownIndex is the index of a groupScope until the membership has been looked up.
+// unknownIndex is the interface index of a groupScope whose membership has not been looked up yet.
 const unknownIndex = -1
 
-// splitGroups is the set of groups, each with its port, for which a socket of this process has named an interface. Such a
-// group may carry another feed on each interface. It stays in the set, because its datagrams may outlast that socket.
+// splitGroups is the set of multicast groups (address and port) that a socket of this process has joined on an
+// explicitly configured interface. Such a group may carry a different feed on each interface. Entries are never
+// removed, because a group's datagrams may still arrive after that socket has closed.
 var splitGroups sync.Map
 
-// admits reports whether a datagram is meant for the socket. A nil scope, which is that of a socket without a group,
+// admits reports whether a datagram is meant for the socket. A socket without a multicast group has a nil scope, which
 // admits all datagrams.
 func (g *groupScope) admits(p packetInfo) bool {
 	switch {
@@ -38,7 +39,8 @@ func (g *groupScope) admits(p packetInfo) bool {
 	return !isSplit
 }
 
-// setScope has the socket receive no other group than that one. name is that of the configured interface, or "".
+// setScope makes the socket drop multicast datagrams of all groups except the given one. name is the configured
+// interface, or "", and index identifies the interface on which the socket has joined.
 func (s *Socket) setScope(group netip.Addr, name string, index int) {
 	if !group.IsMulticast() {
 		return
@@ -51,7 +53,7 @@ func (s *Socket) setScope(group netip.Addr, name string, index int) {
 	s.scope.Store(&groupScope{group: key, index: index})
 }
 
-// groupKey spells a group as the header of a datagram does.
+// groupKey returns the group's address and port as they appear in a datagram's header: unmapped and without a zone.
 func groupKey(group netip.Addr, port uint16) netip.AddrPort {
 	return netip.AddrPortFrom(group.Unmap().WithZone(""), port)
 }
