@@ -11,10 +11,10 @@ import (
 	"github.com/kzfast/kzfast/wsproto"
 )
 
-// A Party identifies who has ended a session.
+// A Party identifies who ended a session: the gateway, the client or the backend.
 type Party uint8
 
-// These are the parties. The zero value means that the party is not known yet.
+// The zero Party means that it is not known yet who ended the session.
 const (
 	Gateway Party = iota + 1
 	Client
@@ -87,7 +87,7 @@ func (e *Entry) Note(n Ending) {
 	l.pending[e] = known
 }
 
-// MarkIncomplete notes, once, that the session ends with messages that were not delivered.
+// MarkIncomplete records that the session ends with undelivered messages. A session is counted only once.
 func (e *Entry) MarkIncomplete() {
 	if e.Tally.Route != nil && e.index != linked && e.marks&(told|incomplete) == 0 {
 		e.marks |= incomplete
@@ -194,8 +194,8 @@ func RecordLimitExceeded(ch Channel, cause error) { ch.entry().Fails(cause) }
 // defaultQueue is the engine's limit for the bytes queued on one connection.
 const defaultQueue = 16 << 20
 
-// fitQueue lets far, a connection to a backend, queue the largest message of a client of r. Most
-// messages are streamed, but compressed and emulated ones are written whole.
+// fitQueue raises the send queue limit of a backend connection to fit the largest message that a client of r may send.
+// Most messages are streamed, but compressed and emulated ones are written whole.
 func fitQueue(far Channel, r *Route) {
 	limit := int(min(2*min(r.Options.Limits.MaxMessage, 1<<30), 1<<31-1))
 	if t := far.Connection(); t != nil && limit > defaultQueue {

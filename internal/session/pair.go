@@ -11,7 +11,8 @@ type Forwarder interface {
 	// and reports whether it did. If so, the forwarder may keep sending on the closing connection, and must close it
 	// eventually.
 	ForwardClose(from Channel, code wsproto.Code, reason []byte) bool
-	// PingPeer returns the session that gets the pings and pongs of from, or nil if there is none now.
+	// PingPeer returns the channel to which the pings and pongs received on from are forwarded, or nil if there is none
+	// now.
 	PingPeer(from Channel) Channel
 	// Forwarded is called after a control frame or spliced bytes of from have bypassed Frame, so that backpressure can be
 	// applied.
@@ -27,8 +28,8 @@ type Pair interface {
 	// StillClosing tells the peer that began a close to keep waiting for the answer of the connection slow. The waiting peer
 	// may be another gateway, which would otherwise time out.
 	StillClosing(slow Channel)
-	// AnswerCloseFor answers the other side's close on behalf of slow, which was sent nothing or whose host has acknowledged
-	// everything.
+	// AnswerCloseFor answers the other side's close on behalf of the connection slow. It is called if slow was sent
+	// nothing, or if its host has acknowledged all data.
 	AnswerCloseFor(slow Channel)
 	// Timeout is called when the timer of [Stream.SetTimeout] fires.
 	Timeout(s *Stream)
@@ -42,16 +43,18 @@ type Pair interface {
 	ByteStream() ByteStream
 	// Destination returns the stream to which the next bytes of from can be spliced, or nil if they must go through Frame.
 	Destination(from *Stream) *Stream
-	// CanForwardMasked reports whether the payload of the next frame of from goes to websocket.Forward and nowhere else. The frame
-	// may then keep the client's mask, which Forward exchanges for ours in one pass over the payload instead of two.
+	// CanForwardMasked reports whether the next frame received on from is only passed to websocket.Forward. The payload
+	// may then stay masked, and Forward replaces the client's mask with ours in one pass instead of two.
 	CanForwardMasked(from Channel) bool
 
-	// HandshakeAccepted gets the backend's 101, before Connected. The arguments are valid only during the call.
+	// HandshakeAccepted is called with the backend's 101 response, before Connected. The arguments are valid only
+	// during the call.
 	HandshakeAccepted(r *http1.Response, protocol string)
 	// HandshakeRejected is called with a response other than 101, and the body so far. Unless ended is set, it reports
 	// whether it wants more of the body. Closed is called afterwards.
 	HandshakeRejected(r *http1.Response, body []byte, ended bool) (waits bool)
-	// IsQueued reports whether the handshake awaits its turn at a busy backend. The default timeout does not end that wait.
+	// IsQueued reports whether the handshake is queued at a busy backend. The default timeout does not apply while it
+	// is.
 	IsQueued() bool
 }
 
@@ -59,8 +62,8 @@ type Pair interface {
 type ByteStream interface {
 	// CheckTransfer reports whether the stream is in the middle of a transfer, or waits for the reply to one.
 	CheckTransfer() bool
-	// Cut ends both directions: with a reset if a FIN could make the data look complete. A side that is a WebSocket
-	// gets the code. Cut reports false if the stream is ending already.
+	// Cut closes both sides of the stream, with a TCP reset if a FIN could make truncated data look complete. A
+	// WebSocket side is closed with code. Cut reports false if the stream is already closing.
 	Cut(code wsproto.Code, reason string) bool
 	// CountSpliced records n bytes that the kernel has moved from the side from. CheckTransfer and Cut judge the stream by them.
 	CountSpliced(from Channel, n int)

@@ -9,19 +9,18 @@ import (
 	"github.com/kzfast/kzfast/wsproto"
 )
 
-// A Stream is the session of a TCP or UDP peer: each read is delivered as
-// one whole binary frame, and of a frame that is sent only the payload goes
-// out. It serves tcp accepts and connections to backends.
+// A Stream is the session of a TCP or UDP peer, either a client or a backend. Each read is delivered as one binary
+// frame, and only the payload of an outgoing frame is written.
 type Stream struct {
 	Entry
 	t       Transport
 	recv    Receiver
 	cause   error
-	message *Assembler     // Collects the fragments of the next outgoing datagram. It is nil for TCP.
-	closing *streamClosing // The state of the close. It is nil until CloseWrite.
+	message *Assembler     // message collects the fragments of the next outgoing datagram. It is nil for TCP.
+	closing *streamClosing // closing is nil until the gateway half-closes the connection.
 
-	sentAt uint32 // the tick at which bytes were last sent to the peer, or seen on their way to it
-	bulkAt uint32 // the tick of the latest read of MinBacklogRead bytes or more
+	sentAt uint32 // sentAt is the last tick at which bytes were sent to the peer or were still in flight.
+	bulkAt uint32 // bulkAt is the tick of the latest read of at least MinBacklogRead bytes.
 	linger lingerState
 	tail   writeTail
 }
@@ -29,8 +28,8 @@ type Stream struct {
 // MaxDatagram is the largest UDP payload over IPv4, in bytes.
 const MaxDatagram = 65507
 
-// AcceptStream begins the session of an admitted client that speaks no protocol of ours: an accepted tcp
-// connection, or the datagrams of one address. It takes over claim.
+// AcceptStream starts the session of an admitted raw client: a TCP connection, or the UDP datagrams from one address.
+// It takes ownership of claim.
 func (w *Worker) AcceptStream(req *Request, r *Route, by Carrier, claim *clientlimit.Claim) Handler {
 	t := req.Client
 	s := &Stream{t: t, recv: Discard{}}
@@ -49,8 +48,8 @@ func (w *Worker) AcceptStream(req *Request, r *Route, by Carrier, claim *clientl
 	return HandlerOf(s.t, s)
 }
 
-// DialStream connects and returns the session at once. If the dial fails, recv gets Closed.
-// For a UDP backend, each message becomes one datagram.
+// DialStream starts connecting to a TCP or UDP backend, and returns the session without waiting. If the dial fails,
+// recv.Closed is called. For a UDP backend, each message becomes one datagram.
 func DialStream(w *Worker, to DialInfo, recv Receiver) *Stream {
 	s := &Stream{Entry: w.BackendEntry(), recv: recv}
 	if dialinfo.CarriesDatagrams(to.Path) {
@@ -140,7 +139,7 @@ func (s *Stream) SetTimeout(d time.Duration) { s.t.SetTimeout(d) }
 // HasEOF reports whether the peer has finished sending, as by a FIN.
 func (s *Stream) HasEOF() bool { return s.t.HasEOF() }
 
-// ReadsToEnd has the transport deliver all that the peer has sent, even if writing to it fails.
+// ReadsToEnd is a marker method that makes the transport deliver all input even after a write has failed.
 func (s *Stream) ReadsToEnd() {}
 
 // Closed reports the end of the connection to the service, and unregisters the session. err is nil after a clean close.
@@ -179,7 +178,7 @@ func (s *Stream) SendFrame(f *wsproto.Frame) {
 	case s.message != nil:
 		s.Sent(f)
 		if p, _, whole := s.message.Add(f); whole || len(p) >= MaxDatagram {
-			if len(p) > 0 || f.Op != wsproto.OpContinuation { // else it is the empty end of a message that has been sent
+			if len(p) > 0 || f.Op != wsproto.OpContinuation { // Skip the empty final fragment of a message that was already sent.
 				s.t.Send(p)
 			}
 			s.message.Release()
@@ -201,7 +200,7 @@ func (s *Stream) SendShared(m *Shared) {
 	}
 }
 
-// IsDatagrams reports whether s carries datagrams, and no byte stream.
+// IsDatagrams reports whether s carries datagrams rather than a byte stream.
 func (s *Stream) IsDatagrams() bool { return s.message != nil }
 
 // Abort closes the connection at once, and drops the queued data.

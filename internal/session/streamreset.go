@@ -24,7 +24,7 @@ const (
 type lingerState uint8
 
 const (
-	lingerUndecided lingerState = iota // none of the peer's bytes have been discarded
+	lingerUndecided lingerState = iota // No input has been discarded yet.
 	lingerOn
 	lingerOff
 )
@@ -41,7 +41,7 @@ const (
 	BrokenOff
 )
 
-// Failure says how the connection has failed, from [Receiver].Closed on.
+// Failure returns how the connection failed. It is valid once [Receiver].Closed is called.
 func (s *Stream) Failure() StreamFailure {
 	switch {
 	case s.cause == nil, errors.Is(s.cause, io.EOF):
@@ -60,8 +60,8 @@ func hasLostOutput(s *Stream) bool {
 	return s.Failure() == WriteRefused && !s.tail.isOneRecord
 }
 
-// PassFailure resets the other side of a stream that has failed. The reset follows the bytes of the failed side, and its
-// FIN if it has sent one.
+// PassFailure propagates the failure of one side of a proxied stream by resetting the other side. The reset is sent
+// after the data received from the failed side, and after its FIN if it sent one.
 func PassFailure(failed, other *Stream) {
 	if failed.Failure() == WriteRefused {
 		other.HalfClose()
@@ -93,7 +93,7 @@ func reset(s *Stream) {
 	s.t.CloseWithReset()
 }
 
-// Cut closes the connection behind what is queued, with a reset or a FIN, and awaits nothing from the peer.
+// Cut closes the connection after the queued data, with a reset or a FIN, and does not wait for the peer.
 func (s *Stream) Cut(withReset bool) {
 	s.Ends(ByServer)
 	s.SaveClientAddr()

@@ -10,16 +10,16 @@ import (
 	"github.com/kzfast/kzfast/wsproto"
 )
 
-// A Throttle limits the messages and bytes that a client sends. It stands between a connection and its handler, as the
-// transport of the one and the handler of the other, and only where a route has such a limit, or a WebSocket has had more
-// to inflate than fits into one turn of the loop.
+// A Throttle rate-limits the messages and bytes that a client sends. It sits between a connection and its handler: the
+// connection sees it as a handler, and the handler sees it as a transport. It is installed only if a route has a rate
+// limit, or if a WebSocket has more to decompress than fits into one turn of the loop.
 //
 //	connection ──Data──▶ Throttle ──Data──▶ handler
 //	           ◀─Pause──          ◀─Pause──
 //
-// It passes on as much of a read as the meter allows, holds the rest, and pauses the connection until that has passed too.
-// The connection is read only while neither the throttle nor the handler wants a pause. A FIN takes effect behind
-// the backlog; a reset drops it.
+// It delivers as much of a read as the token buckets allow, buffers the rest, and pauses the connection until the
+// buffer is empty. Reading resumes only when neither the throttle nor the handler has paused it. A FIN is delivered
+// after the buffered input; a reset discards that input.
 type Throttle struct {
 	transport.Filter
 	Handler
@@ -98,7 +98,7 @@ type finishingThrottle struct{ *Throttle }
 // ReadsToEnd is a marker method that makes the transport deliver all input even after a write has failed.
 func (finishingThrottle) ReadsToEnd() {}
 
-// HasBacklog keeps a failed write from ending the connection while bytes are held.
+// HasBacklog reports whether input is still buffered, in which case a failed write must not end the connection.
 func (t finishingThrottle) HasBacklog() bool { return t.hasBacklog() }
 
 func (t *Throttle) hasBacklog() bool { return len(t.held) > 0 || t.isInflating() }
@@ -301,7 +301,7 @@ func (t *Throttle) Abort() { t.drop(); t.Transport.Abort() }
 // CloseWrite implements [Transport]. A throttle holds no outgoing bytes.
 func (t *Throttle) CloseWrite() bool { return t.Transport.CloseWrite() }
 
-// Discarded tells the handler of bytes that have come after Close, and reports whether the connection may stay.
+// Discarded tells the handler that n bytes arrived after Close, and reports whether the connection may stay open.
 func (t *Throttle) Discarded(p []byte) bool {
 	h, ok := t.Handler.(interface{ Discarded([]byte) bool })
 	return !ok || h.Discarded(p)
@@ -315,7 +315,7 @@ func (t *Throttle) LingerTime() (time.Duration, bool) {
 	return 0, false
 }
 
-// HasEOF reports whether the handler has been told that the client sends no more.
+// HasEOF reports whether the client's FIN has been delivered to the handler.
 func (t *Throttle) HasEOF() bool { return t.Transport.HasEOF() && !t.eof }
 
 // Pause stops reading from the client until Resume, whatever the rate limits allow.
@@ -344,7 +344,7 @@ func (t *Throttle) IsClosing() bool {
 	return ok && h.IsClosing()
 }
 
-// Unthrottled returns the connection below t if that is a throttle, and t otherwise.
+// Unthrottled returns the underlying connection if t is a [Throttle], and otherwise t.
 func Unthrottled(t Transport) Transport {
 	if th, ok := t.(*Throttle); ok {
 		return th.Transport
@@ -352,7 +352,7 @@ func Unthrottled(t Transport) Transport {
 	return t
 }
 
-// UnthrottledHandler returns the handler behind h if that is a throttle, and h otherwise.
+// UnthrottledHandler returns the wrapped handler if h is a [Throttle], and otherwise h.
 func UnthrottledHandler(h Handler) Handler {
 	switch th := h.(type) {
 	case *Throttle:

@@ -21,7 +21,7 @@ type byteStream struct {
 	closeEndsRequest bool
 	// isBackendGateway says that the backend has named itself a gateway in its WebSocket handshake.
 	isBackendGateway bool
-	// isBackendHop says that the backend is a gateway whose own backend speaks TCP.
+	// isBackendHop is set if the backend is another gateway that forwards the stream to a TCP server.
 	isBackendHop bool
 }
 
@@ -67,8 +67,8 @@ func (s *byteStream) awaitsReceipt() bool {
 	return isBytes(s.p.near) && streamOf(s.p.near).AwaitsAnswer()
 }
 
-// passClientFailure reports whether the client connection near, which ended with frame, was lost rather than closed
-// cleanly. If so, it resets the backend connection. s may be nil.
+// passClientFailure reports whether the client connection, which ended with frame, was lost rather than closed cleanly.
+// If so, it resets the backend connection. s may be nil.
 func (s *byteStream) passClientFailure(near session.Channel, frame closeFrame) bool {
 	if s == nil {
 		return false
@@ -89,7 +89,7 @@ func (s *byteStream) passClientFailure(near session.Channel, frame closeFrame) b
 	return true
 }
 
-// hasBackendFailed reports whether the backend connection far, which ended with the close status frame, was lost rather
+// hasBackendFailed reports whether the backend connection, which ended with the close status frame, was lost rather
 // than closed cleanly. A missing Close frame proves a failure only if the backend is a gateway, because some WebSocket
 // servers, such as websocketd, never send the frame.
 func (s *byteStream) hasBackendFailed(far session.Dialed, frame closeFrame) bool {
@@ -104,7 +104,7 @@ func (s *byteStream) hasBackendFailed(far session.Dialed, frame closeFrame) bool
 	return far.Cause() != nil || reportsFailure(far, frame)
 }
 
-// passBackendEnd resets the client if its backend far, which has ended with frame, has failed.
+// passBackendEnd resets the client if the backend connection, which ended with frame, has failed.
 func (s *byteStream) passBackendEnd(far session.Dialed, frame closeFrame) {
 	switch near := s.p.near; {
 	case !s.isOpen():
@@ -116,7 +116,7 @@ func (s *byteStream) passBackendEnd(far session.Dialed, frame closeFrame) {
 	case !s.hasBackendFailed(far, frame):
 	case isBytes(near) && isBytes(far):
 		session.PassFailure(streamOf(far), streamOf(near))
-	case isBytes(far) && streamOf(far).Failure() == session.WriteRefused: // the Close frame passes its FIN on
+	case isBytes(far) && streamOf(far).Failure() == session.WriteRefused: // The Close frame stands for the backend's FIN.
 	default:
 		websocket.ReportFailure(near)
 		near.Close(wsproto.CodeAbnormal, "")
@@ -171,7 +171,7 @@ func (s *byteStream) endBoth(frame closeFrame) {
 
 func (s *byteStream) endWebSocket(side session.Channel, frame closeFrame) {
 	switch {
-	case frame == resetFrame, side.IsClosing() && s.isBackendHop: // A hop that has had its Close frame cannot get another.
+	case frame == resetFrame, side.IsClosing() && s.isBackendHop: // A gateway that was already sent a Close frame cannot get another.
 		s.resetWebSocket(side)
 	case s.isGateway(side) && !frame.isCut():
 		side.Close(wsproto.CodeGoingAway, frame.reason)
@@ -184,7 +184,7 @@ func (s *byteStream) endWebSocket(side session.Channel, frame closeFrame) {
 // restarts in the new process.
 type StreamSnapshot struct {
 	IsActive                       bool // A drain would reset the stream.
-	IsTransfer                     bool // A drain would wait for it.
+	IsTransfer                     bool // A drain would wait for the stream.
 	IsBackendGateway, IsBackendHop bool
 }
 

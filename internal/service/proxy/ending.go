@@ -21,8 +21,8 @@ func (s *Service) isFailure(cause error) bool {
 	return s.o.Outage == mode.AnyEnd || !errors.Is(cause, io.EOF)
 }
 
-// endingFor returns the close code and reason for a client whose backend connection ended with cause. connected says that
-// the backend had been reached. vendor marks a KAAZING client library, which always gets 1000.
+// endingFor returns the close code and reason for a client whose backend connection ended with cause. connected says
+// that the backend had been reached. A KAAZING client library always gets 1000.
 func (s *Service) endingFor(cause error, connected, vendor bool) closeFrame {
 	var fault *wsproto.CloseError
 	switch {
@@ -80,7 +80,8 @@ func causeOf(ch session.Dialed) error { return cmp.Or(ch.Cause(), io.ErrUnexpect
 
 // A balanced service tells the balancers whether its sessions start successfully; see package outcomes.
 
-// originOf returns the client of p for its outcome. All clients that members relay without a voucher count as one.
+// originOf returns the client address under which the session's outcome is recorded. Clients that another member relays
+// without vouching for their address all count as one client.
 func originOf(p *pair) outcomes.Client {
 	return func() netip.Addr {
 		if p.isUnvouched {

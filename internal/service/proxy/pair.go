@@ -18,8 +18,8 @@ import (
 type pair struct {
 	s          *Service
 	w          *session.Worker
-	near       session.Channel // near is the client's channel, or nil once it has ended.
-	far        session.Dialed  // far is the backend's channel, or nil while there is none.
+	near       session.Channel // This is the client connection, or nil once it has ended.
+	far        session.Dialed  // This is the backend connection, or nil while there is none.
 	early      *buffers.Buffer // early buffers what the client sends before the backend is connected.
 	protocol   string
 	head       *[]byte    // head is the connection preamble from [Options.Head], or nil.
@@ -39,10 +39,10 @@ type pair struct {
 	hasWaited  bool  // The client has been queued, and has had no reply since.
 	hasGivenUp bool  // The client has probably left while it was queued.
 
-	isUnvouched bool // Another member relays the client, whose own address is unknown. Only a balanced service sets it.
+	isUnvouched bool // Another member relays the client without vouching for its address. Only a balanced service sets it.
 
 	ticket  outcomes.Ticket // ticket is used to report whether the session has started successfully.
-	earlyAt uint32          // When client data was last buffered for the backend, by [clockMillis]. If the client seems to have left, when the first reply came.
+	earlyAt uint32          // earlyAt is when client data was last buffered, by [clockMillis]; see silence for its second use.
 }
 
 // Pair returns p, which identifies this receiver as one that proxies to a backend.

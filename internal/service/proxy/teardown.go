@@ -18,7 +18,7 @@ import (
 type teardown struct {
 	p        *pair
 	up, down direction   // up leads from the client to the backend, and down leads back.
-	stream   *byteStream // nil unless the client speaks TCP
+	stream   *byteStream // stream is nil unless the client speaks TCP.
 	// isAbandoned is set if the client disconnected before its close was acknowledged, and so cannot assume that its messages
 	// arrived.
 	isAbandoned bool
@@ -177,7 +177,7 @@ func (t *teardown) needsBackendForClose() bool {
 	return t.p.isConnected() || t.p.early != nil || isDialingStream
 }
 
-// owesAnswer reports whether the close of the client near has to wait for the backend far. A TCP backend has no Close
+// owesAnswer reports whether the answer to the client's close has to wait for the backend. A TCP backend has no Close
 // frame, so it is waited for only while bytes are undelivered in either direction.
 func owesAnswer(far, near session.Channel) bool {
 	switch far.Kind() {
@@ -234,8 +234,9 @@ func (t *teardown) forwardBackendClose(code wsproto.Code, reason []byte) bool {
 	return true
 }
 
-// onClientClosed ends the backend's side after near has ended with frame. What the client sent before the backend was
-// connected is still delivered (protocol.md §8.5): the dial goes on, and the backend is closed afterwards.
+// onClientClosed closes the backend connection after the client has ended with frame. Messages that the client sent
+// before the backend was connected are still delivered (protocol.md §8.5): the dial continues, and the backend is
+// closed afterwards.
 func (t *teardown) onClientClosed(near session.Channel, frame closeFrame) {
 	p := t.p
 	if t.stream.passClientFailure(near, frame) || isCutInMessage(near, p.far) {
@@ -284,7 +285,7 @@ func (t *teardown) answerBackend(near session.Channel, answer closeFrame) {
 	}
 }
 
-// onBackendClosed closes the client after the established backend connection far has ended with the close status frame.
+// onBackendClosed closes the client after the established backend connection has ended with the close status frame.
 func (t *teardown) onBackendClosed(far session.Dialed, frame closeFrame) {
 	p, cause := t.p, far.Cause()
 	isAnswer := p.hasClientClosed() && !p.passesFINs(far)
@@ -334,7 +335,7 @@ func (t *teardown) confirmClient() {
 // closeClient closes the client with code, without confirming its messages, and drops those that wait for a backend.
 func (p *pair) closeClient(code wsproto.Code, reason string) {
 	p.DiscardBuffered()
-	if near := p.near; near != nil { // Close may end the client at once, which clears p.near.
+	if near := p.near; near != nil { // Close may end the client at once, which clears the pair's field.
 		near.Resume()
 		near.Close(code, reason)
 	}

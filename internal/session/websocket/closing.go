@@ -48,7 +48,7 @@ func (s *Conn) onSignOfLife() {
 	}
 }
 
-// closing returns the state of the closing handshake, and begins that if necessary.
+// closing returns the state of the closing handshake, and allocates it on first use.
 func (s *Conn) closing() *Closing {
 	x := s.more()
 	if x.closing == nil {
@@ -67,7 +67,7 @@ func (s *Conn) Discards() bool {
 	return s.hasBegunClosing() && s.extra.closing.Discards
 }
 
-// AwaitsAnswer reports whether the peer has sent its Close frame, and ours depends on the service.
+// AwaitsAnswer reports whether the peer has sent its Close frame, and ours has not been sent yet.
 func (s *Conn) AwaitsAnswer() bool {
 	return s.State == session.StateOpen && s.hasBegunClosing() && s.extra.closing.Peer.Code != 0
 }
@@ -207,7 +207,7 @@ func (s *Conn) onClose(payload []byte) {
 	if len(reason) > 0 && !s.hasBegunClosing() {
 		s.Note(session.Ending{Reason: string(reason)})
 	}
-	if forwarder == nil && !s.hasBegunClosing() && !s.out.inFrame { // The commonest case allocates nothing.
+	if forwarder == nil && !s.hasBegunClosing() && !s.out.inFrame { // Fast path: the most common case allocates nothing.
 		s.flushControl()
 		s.writeClose(code, reason)
 		s.finish(code, reason, nil)
@@ -302,8 +302,8 @@ func (s *Conn) Discarded(p []byte) bool {
 	return false
 }
 
-// Fail ends the connection for a fault of the peer's (RFC 6455 §7.1.7), with the
-// code of a [*wsproto.CloseError] or 1002. The peer's Close is not awaited.
+// Fail closes the connection after a protocol error by the peer (RFC 6455 §7.1.7), with the code of a
+// [*wsproto.CloseError] or else 1002. It does not wait for the peer's Close frame.
 func (s *Conn) Fail(err error) {
 	code := wsproto.CodeProtocolError
 	if ce, ok := errors.AsType[*wsproto.CloseError](err); ok {
@@ -323,8 +323,7 @@ func (s *Conn) Fail(err error) {
 	s.t.Close()
 }
 
-// writeClose queues a Close frame, unless that would end up inside a frame;
-// CodeNoStatus makes an empty one.
+// writeClose queues a Close frame, unless a data frame has been sent in part. CodeNoStatus produces an empty payload.
 func (s *Conn) writeClose(code wsproto.Code, reason []byte) {
 	if s.out.inFrame {
 		s.sent()
@@ -340,7 +339,7 @@ func (s *Conn) writeClose(code wsproto.Code, reason []byte) {
 	s.write(w.Out)
 }
 
-// EOF implements [session.Handler]. A peer may half-close behind its Close frame, and still read.
+// EOF implements [session.Handler]. A peer may half-close after its Close frame, and still read ours.
 func (s *Conn) EOF() {
 	if s.AwaitsAnswer() {
 		return
@@ -355,7 +354,7 @@ func (s *Conn) EOF() {
 	s.t.Close()
 }
 
-// HasClosedBetweenMessages reports whether a backend has sent a FIN behind a whole message, in place of a Close frame.
+// HasClosedBetweenMessages reports whether a backend sent a FIN after a complete message, without a Close frame.
 func HasClosedBetweenMessages(backend session.Channel) bool {
 	s := Of(backend)
 	return s != nil && s.isBackend() && s.extra.dialed.hasBareEOF

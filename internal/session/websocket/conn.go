@@ -8,9 +8,8 @@ import (
 	"github.com/kzfast/kzfast/wsproto"
 )
 
-// A Conn is a connection that speaks RFC 6455: that of a client after its
-// upgrade ([Accept]), or ours to a backend ([Dial]). It belongs to its
-// loop. An idle one holds no buffer.
+// A Conn is a WebSocket connection (RFC 6455) from a client ([Accept]) or to a backend ([Dial]). It may be used only on
+// its event loop. An idle Conn holds no buffer.
 type Conn struct {
 	session.Entry
 	t       session.Transport
@@ -154,8 +153,8 @@ const maxHeld = 64 << 10
 
 const maxControl = 125 // This is the largest payload of a control frame (RFC 6455 §5.5).
 
-// Data implements [session.Handler]: the decoder cuts p into frames, unmasked where they lie, and
-// each goes to the service.
+// Data implements [session.Handler]. It decodes the frames in p, unmasks them in place, and delivers them to the
+// service.
 func (s *Conn) Data(p []byte) {
 	if s.State == session.StateEnded {
 		return
@@ -264,9 +263,8 @@ func (s *Conn) deliver(f *wsproto.Frame) {
 	}
 }
 
-// gather reports whether f may be handled now: it is whole, or too large to wait
-// for. Otherwise its bytes are kept until the rest arrives; f then becomes the
-// whole frame, valid until release.
+// gather reports whether f can be handled now, because it is complete or larger than limit. Otherwise gather buffers
+// the chunk. When the last chunk arrives, f becomes the whole frame, which is valid until release.
 func (s *Conn) gather(f *wsproto.Frame, limit int64) bool {
 	if f.Whole() || f.Len > limit {
 		return true
@@ -316,7 +314,7 @@ func (s *Conn) Closed(err error) {
 	s.Worker().Remove(s)
 }
 
-// ReadsToEnd has the transport deliver all that the peer has sent, even if writing to it fails.
+// ReadsToEnd is a marker method that makes the transport deliver all input even after a write has failed.
 func (s *Conn) ReadsToEnd() {}
 
 // RemoteAddr implements [session.Channel].

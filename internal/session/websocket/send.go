@@ -35,7 +35,7 @@ func (s *Conn) SendFrame(f *wsproto.Frame) {
 	s.afterFrame()
 }
 
-// Forward is SendFrame for a frame that the caller has received and does not need any more: f.Data may be overwritten.
+// Forward sends a received frame to a backend. It is like SendFrame, but may overwrite f.Data to avoid a copy.
 func Forward(to session.Dialed, f *wsproto.Frame) {
 	s, ok := to.(*Conn)
 	if !ok || s.State != session.StateOpen {
@@ -178,7 +178,7 @@ func deflatedBurst(m *session.Shared) []byte {
 	})
 }
 
-// write queues a copy of p behind all that was sent before.
+// write queues a copy of p after all earlier output.
 func (s *Conn) write(p []byte) {
 	s.sent()
 	s.t.Write(p)
@@ -270,7 +270,7 @@ func (s *Conn) keepingMask(limits *wsproto.Limits) *wsproto.Limits {
 	return kept
 }
 
-// unmask takes off the mask that the decoder has left on f.
+// unmask removes the client's mask from the payload of f, if the decoder left it on.
 func unmask(f *wsproto.Frame) {
 	if f.Mask != [4]byte{} {
 		wsproto.Mask(f.Data, f.Mask, f.Off)
