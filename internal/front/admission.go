@@ -31,13 +31,15 @@ const (
 // An admission records the checks that a request has already passed. A request that had to wait goes through
 // [Worker.admit] again, and must not be charged to a rate limit or be authenticated twice.
 type admission struct {
-	leftToOwner *ForwardAuth // leftToOwner is an authentication server to skip, because the session's own member will ask it.
+	// leftToOwner is an authentication server to skip, because the session's own member will ask it.
+	leftToOwner *ForwardAuth
 
-	charged      []string // charged lists the services whose handshake rate limit has already counted the request.
-	logins       []routeLogin
-	subrequests  *subrequest // subrequests is the linked list of requests to authentication servers, oldest first.
-	chosen       *Answer     // chosen is the balancer's decision, saved while the request waits at a route of this member.
-	tried        []string    // tried lists the members to which relaying the request has failed.
+	charged     []string // charged lists the services whose handshake rate limit has already counted the request.
+	logins      []routeLogin
+	subrequests *subrequest // subrequests is the linked list of requests to authentication servers, oldest first.
+	// chosen is the balancer's decision, saved while the request waits at a route of this member.
+	chosen       *Answer
+	tried        []string // tried lists the members to which relaying the request has failed.
 	returns      returnState
 	madeRoom     bool  // The request has had its one chance to evict a disconnected session at the connection limit.
 	mayHalfClose bool  // A FIN in stateAwaitingLogin may be a half-close, after which the client still wants its response.

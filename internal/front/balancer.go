@@ -52,9 +52,9 @@ type Action uint8
 
 const (
 	ActionNone     Action = iota // No member is available.
-	ActionRedirect               // Redirect the client to Answer.Location.
-	ActionServe                  // Serve the client on this member, at the route Answer.Local.
-	ActionRelay                  // Proxy the connection to Answer.Member.
+	ActionRedirect               // Redirect the client to [Answer].Location.
+	ActionServe                  // Serve the client on this member, at the route [Answer].Local.
+	ActionRelay                  // Proxy the connection to [Answer].Member.
 )
 
 // An Answer holds a load balancer's choice of a cluster member, and how to get the client there. Balance reuses the

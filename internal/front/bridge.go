@@ -22,7 +22,8 @@ type bridge struct {
 
 	clientFrames *wsproto.Cursor // clientFrames tracks the client's frames. It is nil if their boundaries are unknown.
 	liveness     *liveness       // liveness is nil unless ws.inactivity.timeout is set.
-	inner        innerSession    // inner tracks whether the backend is a gateway at which the client can resume. Plain HTTP uses it too.
+	// inner tracks whether the backend is a gateway at which the client can resume. Plain HTTP uses it too.
+	inner innerSession
 
 	sentToClient, sentToServer session.Output // The counters of WebSocket traffic in each direction.
 }

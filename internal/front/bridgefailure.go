@@ -42,7 +42,8 @@ func (b *bridge) reportFailure(to session.Side) {
 	}
 	switch {
 	case b.frames.state == passOpaque || at == nil:
-	case to == session.ClientSide && !b.hasClientClosed(): // No warning is needed: if the client's Close frame is unread, the kernel sends a reset.
+	case to == session.ClientSide && !b.hasClientClosed():
+		// No warning is needed: if the client's Close frame is unread, the kernel sends a reset.
 	case end.Conn == nil || end.SawEOF || !hasSentMessage || hasOurClose || at.SawClose():
 	case at.AtBoundary():
 		end.Conn.Send(websocket.AppendSignOfLife(b.entry.Worker(), nil, to))

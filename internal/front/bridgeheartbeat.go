@@ -96,7 +96,8 @@ func (s *Signals) isHeartbeat(frame []byte) bool {
 	if frame[0]&deflatedBit == 0 {
 		return bytes.Equal(payload, s.Heartbeat)
 	}
-	const room = 1 << 10 // The buffer is large enough for ordinary messages too, which avoids allocating an error for each.
+	// The buffer is large enough for ordinary messages too, which avoids allocating an error for each.
+	const room = 1 << 10
 	buffer := buffers.Get(room)
 	defer buffers.Put(buffer)
 	text, err := wsproto.Inflate(buffer.B[:0], payload, room)

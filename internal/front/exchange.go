@@ -30,11 +30,14 @@ type exchange struct {
 	in       inputBuffer    // in buffers the input that has not been served yet.
 	progress http1.Progress // progress records how far an incomplete request head has been parsed.
 	mark     reuse.Mark     // mark is bookkeeping for the pool of exchanges. Its position in the struct avoids padding.
-	keep     time.Duration  // The http.keepalive.timeout of the last request's route. If it is 0, the port's timeout applies.
+	// The http.keepalive.timeout of the last request's route. If it is 0, the port's timeout applies.
+	keep time.Duration
 
-	respondedAt time.Duration // respondedAt is when the last HTTP response ended, relative to epoch, or 0. See [reuseGrace].
+	// respondedAt is when the last HTTP response ended, relative to epoch, or 0. See [reuseGrace].
+	respondedAt time.Duration
 
-	companion *companion // A resource reserved for the current client, such as an authenticated backend connection, or nil.
+	// A resource reserved for the current client, such as an authenticated backend connection, or nil.
+	companion *companion
 
 	// In stateReady, at most one of the next two fields owns the current request and gets the connection's events.
 	visit *visit   // Set while an HTTP handler, such as the proxy or the file server, serves the request.
@@ -54,15 +57,16 @@ type exchange struct {
 // parsed again when the wait is over.
 type exchangeState uint8
 
+// Each state is described by what the connection waits for.
 const (
-	stateReady           exchangeState = iota // The connection waits for the next request, or for the current one's handler.
-	stateNew                                  // The connection waits for its first request.
-	stateReadingBody                          // The connection waits for the rest of a request body that is being buffered.
-	stateAwaitingLogin                        // The request waits for a login server, or for an old MCP stream to close.
-	stateAwaitingBackend                      // The request waits for the backend's response to a handshake.
-	stateDelayed                              // The request waits for a timer, during a binary upgrade or under a rate limit.
-	stateBlocked                              // The connection waits for the client to read the responses sent so far.
-	stateDone                                 // The connection is closing.
+	stateReady           exchangeState = iota // The next request, or the current request's handler.
+	stateNew                                  // The first request.
+	stateReadingBody                          // The rest of a request body that is being buffered.
+	stateAwaitingLogin                        // A login server, or the close of an old MCP stream.
+	stateAwaitingBackend                      // The backend's response to a handshake.
+	stateDelayed                              // A timer, during a binary upgrade or under a rate limit.
+	stateBlocked                              // The client's reading of the responses sent so far.
+	stateDone                                 // The end of the connection.
 )
 
 // setState changes the state and updates the worker's count of new connections. Use it for any change that may leave

@@ -12,9 +12,10 @@ import (
 // An innerRequest holds what the admission rules need to know about KAAZING's extended handshake, a second HTTP
 // request that is sent inside the WebSocket.
 type innerRequest struct {
-	ws            *websocket.Conn
-	outer         *outerRequest
-	authorization []byte // authorization holds the inner request's credentials, or the outer request's if the inner has none.
+	ws    *websocket.Conn
+	outer *outerRequest
+	// authorization holds the inner request's credentials, or the outer request's if the inner has none.
+	authorization []byte
 }
 
 // admit applies the admission rules to an inner request, and sends the error response if it is refused. After a 401

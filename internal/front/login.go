@@ -20,7 +20,7 @@ type Guard interface {
 	Native() bool
 }
 
-// A Login is the result of checking a client's credentials with a [Guard].
+// A Login is the result of checking a client's credentials with the route's [Guard].
 type Login struct {
 	Principal string    // Principal is the user's name.
 	Roles     []string  // Roles are the user's roles.
@@ -28,8 +28,9 @@ type Login struct {
 	Challenge string    // Challenge is the WWW-Authenticate value of a 401.
 	Native    string    // Native replaces Challenge for clients without KAAZING's library, if it is not empty.
 	Expires   time.Time // Expires is when the session has to end, or zero if there is no limit.
-	Ticket    any       // Ticket is the authenticator's own data about the login, which is passed on in [session.Request].
-	Denial    *Denial   // Denial says why the client is refused. It is nil on success.
+	// Ticket is the authenticator's own data about the login, which is passed on in [session.Request].
+	Ticket any
+	Denial *Denial // Denial says why the client is refused. It is nil on success.
 }
 
 // A Denial tells operators why an authenticator has refused a client, and what to do about it.

@@ -21,14 +21,15 @@ import (
 //	client ◀─── near ── relay ── far ───▶ member
 type relay struct {
 	session.Entry
-	w                *Worker
-	remote           netip.AddrPort // remote is the client's address.
-	port             *Port          // port is the listener that accepted the client.
-	member           string         // member names the cluster member to which the client is relayed.
-	near             relayEnd
-	far              relayEnd
-	tried            []string        // tried lists the members tried for this client, the current one last.
-	charged          []string        // charged lists the services whose rate limit has counted the request, and must not count a retry.
+	w      *Worker
+	remote netip.AddrPort // remote is the client's address.
+	port   *Port          // port is the listener that accepted the client.
+	member string         // member names the cluster member to which the client is relayed.
+	near   relayEnd
+	far    relayEnd
+	tried  []string // tried lists the members tried for this client, the current one last.
+	// charged lists the services whose rate limit has counted the request, and must not count a retry.
+	charged          []string
 	requestID        string          // requestID is preserved for a retry.
 	responseHead     *buffers.Buffer // responseHead buffers the member's response head until it is complete.
 	cookie           []byte          // cookie holds the Set-Cookie lines to add to the member's response.
@@ -44,11 +45,13 @@ type relay struct {
 	discardsInput bool // The client's input is dropped, because it was refused or only reads a stream.
 	bridge             // The embedded bridge copies the bytes once the relay is open.
 	// route is needed for the 503 if no member accepts the client. It is nil once a member has responded.
-	route  *Route
-	expiry accessDeadline // expiry is when the login expires. It is set only for a backend connection restored from a snapshot.
+	route *Route
+	// expiry is when the login expires. It is set only for a backend connection restored from a snapshot.
+	expiry accessDeadline
 
-	reading *session.ReadProgress // reading tracks how fast the client reads queued output. It is nil if there is no backlog.
-	pending *pendingHandshake     // pending sends the client keepalives until the member responds.
+	// reading tracks how fast the client reads queued output. It is nil if there is no backlog.
+	reading *session.ReadProgress
+	pending *pendingHandshake // pending sends the client keepalives until the member responds.
 }
 
 // A relayEnd handles the events of one of the two connections of a relay.

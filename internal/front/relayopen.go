@@ -91,8 +91,8 @@ const RelayedClient = headers.RelayedClient
 // tried.
 const memberDialTimeout = time.Second
 
-// memberResponseTimeout bounds the wait for a member's response, including the time to connect, unless Answer.NoResponseTimeout is set.
-// Each interim response restarts it.
+// memberResponseTimeout bounds the wait for a member's response, including the time to connect, unless
+// [Answer].NoResponseTimeout is set. Each interim response restarts it.
 const memberResponseTimeout = 3 * waitInterval
 
 // appendRelayed appends the request line and headers for the member, without the final blank line. It drops the

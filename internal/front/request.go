@@ -24,7 +24,8 @@ type request struct {
 	session.Request
 	*delivery // The embedded delivery holds the route and the settings for the response.
 
-	target *target  // target is the routing result. It is nil for a handshake inside a WebSocket, and for TCP and UDP clients.
+	// target is the routing result. It is nil for a handshake inside a WebSocket, and for TCP and UDP clients.
+	target *target
 	owners []*Route // owners are the other routes that the URL could match, whose rules apply too. See owners.go.
 
 	// The admission rules use these fields.
@@ -83,7 +84,7 @@ const (
 	forTunnel                         // The request opens a reverse tunnel from another gateway.
 	forResumption                     // The request reconnects to an event stream of package emulation.
 	forReturn                         // The request resumes a session of package resume.
-	forAck                            // The request acknowledges data of a resumable session, whose secret replaces a login.
+	forAck                            // The request acknowledges data. The session's secret replaces a login.
 	forMessages                       // The request carries messages of an existing session, or uses the cookie helper.
 
 	anyPurpose = forSession | forResponse | forBalancer | forTunnel | forResumption | forReturn | forAck | forMessages

@@ -72,7 +72,8 @@ type Route struct {
 	// IsHTTPProxy marks an http.proxy. Its backend may get CORS preflights and unusual methods and paths (see
 	// [http1.Request].Odd).
 	IsHTTPProxy bool
-	TakesOdd    bool // TakesOdd allows unusual methods and paths, for an HTTP handler that only redirects or ignores the path.
+	// TakesOdd allows unusual methods and paths, for an HTTP handler that only redirects or ignores the path.
+	TakesOdd bool
 	// Redirects marks an http.redirect, whose responses say "Vary: Origin" even if it allows every origin.
 	Redirects bool
 	Events    bool                  // Events is set if clients reach Service by server-sent events.
@@ -119,13 +120,14 @@ type Route struct {
 	// BackendCompression enables permessage-deflate only if the backend agrees to it. It requires Forwards.
 	BackendCompression bool
 	Compresses         bool // Compresses (kz:compression) enables gzip and zstd for the HTTP handler's responses.
-	GRPC               bool // GRPC is set if the HTTP handler forwards gRPC calls, whose request bodies have no idle timeout.
-	Strict             bool // Strict makes emulated WebSockets reject every deviation from their specification.
-	NoPlain            bool // NoPlain refuses plain RFC 6455 WebSockets.
-	NoExtended         bool // NoExtended turns off KAAZING's extended handshake.
-	NoEmulated         bool // NoEmulated turns off WebSocket emulation over HTTP requests.
-	NoCookieAPI        bool // NoCookieAPI turns off the cookie helper below /;api/.
-	NoServer           bool // NoServer omits the Server header from responses.
+	// GRPC is set if the HTTP handler forwards gRPC calls, whose request bodies have no idle timeout.
+	GRPC        bool
+	Strict      bool // Strict makes emulated WebSockets reject every deviation from their specification.
+	NoPlain     bool // NoPlain refuses plain RFC 6455 WebSockets.
+	NoExtended  bool // NoExtended turns off KAAZING's extended handshake.
+	NoEmulated  bool // NoEmulated turns off WebSocket emulation over HTTP requests.
+	NoCookieAPI bool // NoCookieAPI turns off the cookie helper below /;api/.
+	NoServer    bool // NoServer omits the Server header from responses.
 }
 
 // MatchCriteria returns the properties of r that determine which requests it matches.

@@ -191,7 +191,8 @@ func checkOrigin(w *Worker, req *request) verdict {
 	})
 	if d.Verdict == origin.Refuse && req.isOwnPage(d.IsListed()) {
 		d.Verdict = origin.Allow
-		if req.form == formSite && !d.IsListed() { // No reload can disallow the service's own origin, so it need not be stored.
+		if req.form == formSite && !d.IsListed() {
+			// No reload can disallow the service's own origin, so it need not be stored.
 			d.Page = nil
 		}
 	}

@@ -19,18 +19,20 @@ type subrequest struct {
 	next *subrequest // next links the subrequests of one request.
 	subject
 
-	state     subrequestState
-	retries   uint8
-	mark      reuse.Mark
-	visitor   httpsite.Visitor   // The proxy's request handler for the subrequest, or nil if it is not in flight.
-	companion httpsite.Companion // companion is a connection that has carried the client's Kerberos or NTLM login, or nil.
+	state   subrequestState
+	retries uint8
+	mark    reuse.Mark
+	visitor httpsite.Visitor // The proxy's request handler for the subrequest, or nil if it is not in flight.
+	// companion is a connection that has carried the client's Kerberos or NTLM login, or nil.
+	companion httpsite.Companion
 
 	// These fields hold the authentication server's response.
-	status      int
-	fields      []http1.Field // fields holds all headers of a rejection, or only those meant for the backend after a 2xx.
-	text        []byte        // The names and values in fields point into text.
-	body        []byte        // The body is stored only for a refusal.
-	isTruncated bool          // The body was too large, and has been dropped.
+	status int
+	// fields holds all headers of a rejection, or only those meant for the backend after a 2xx.
+	fields      []http1.Field
+	text        []byte // The names and values in fields point into text.
+	body        []byte // The body is stored only for a refusal.
+	isTruncated bool   // The body was too large, and has been dropped.
 	user        string
 	cookies     []http1.Field // cookies holds copies of the Set-Cookie headers of a 2xx, which outlive the subrequest.
 }

@@ -27,21 +27,22 @@ type visit struct {
 	mark    reuse.Mark
 
 	// These fields describe the request.
-	request         *session.Request // request is nil once the initial call to the HTTP handler has returned.
-	user            string
-	target          []byte // target is the request's host and path, encoded as a [session.Target].
-	expiry          accessDeadline
-	body            http1.Body // body tracks how much of the request body is still to come.
-	bodySize        int64      // bodySize counts the body bytes received so far, without chunk framing.
-	maxBody         int64      // maxBody is the limit on bodySize, or 0 for no limit.
-	bodyDoneAt      time.Time  // bodyDoneAt is when the body was complete, if it arrived later than the head.
-	retryLen        int        // retryLen is the size of the request as buffered in exchange.in, or 0 if it cannot be retried.
-	bodyDone        bool       // The handler has received the whole request body.
-	paused          bool       // The handler has paused the reading of the request body.
-	http10          bool       // The client speaks HTTP/1.0.
-	countsBytes     bool       // The client resumes a stream by byte offset, and not by event ID.
-	addsLastEventID bool       // The preflight response has to allow Last-Event-ID. See request.allowLastEventID.
-	hasEarlyBytes   bool       // More input came with the request head, and is not in exchange.in yet.
+	request    *session.Request // request is nil once the initial call to the HTTP handler has returned.
+	user       string
+	target     []byte // target is the request's host and path, encoded as a [session.Target].
+	expiry     accessDeadline
+	body       http1.Body // body tracks how much of the request body is still to come.
+	bodySize   int64      // bodySize counts the body bytes received so far, without chunk framing.
+	maxBody    int64      // maxBody is the limit on bodySize, or 0 for no limit.
+	bodyDoneAt time.Time  // bodyDoneAt is when the body was complete, if it arrived later than the head.
+	// retryLen is the size of the request as buffered in exchange.in, or 0 if it cannot be retried.
+	retryLen        int
+	bodyDone        bool // The handler has received the whole request body.
+	paused          bool // The handler has paused the reading of the request body.
+	http10          bool // The client speaks HTTP/1.0.
+	countsBytes     bool // The client resumes a stream by byte offset, and not by event ID.
+	addsLastEventID bool // The preflight response has to allow Last-Event-ID. See request.allowLastEventID.
+	hasEarlyBytes   bool // More input came with the request head, and is not in exchange.in yet.
 	wantsUpgrade    bool
 	terms           resume.Terms
 
@@ -176,7 +177,8 @@ func (v *visit) finishWithReply() {
 	r := &v.w.res
 	v.editReply()
 	r.close = v.isLast() || v.http10 // This response has no keep-alive header, which HTTP/1.0 would need.
-	r.upgrade = false                // Do not close the connection after an HTTP handler has refused a handshake, even under load.
+	// Do not close the connection after an HTTP handler has refused a handshake, even under load.
+	r.upgrade = false
 	r.HTTP10 = v.http10
 	if v.offer.Enabled {
 		v.compressReply()

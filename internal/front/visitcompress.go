@@ -19,8 +19,9 @@ import (
 type encoding struct {
 	stream  compression.Stream
 	history compression.History
-	source  http1.Body   // source parses the framing of the bytes that the handler writes.
-	head    *pendingHead // head holds the response headers until it is decided whether to compress. It is nil afterwards.
+	source  http1.Body // source parses the framing of the bytes that the handler writes.
+	// head holds the response headers until it is decided whether to compress. It is nil afterwards.
+	head *pendingHead
 
 	yielding bool            // The response is queued for the event loop's shared compressor.
 	backlog  *buffers.Buffer // backlog holds the writes that wait to be compressed, or is nil.

@@ -143,7 +143,8 @@ type scratch struct {
 	requestIDField []byte // requestIDField holds the name and value of the request ID header in req.
 	asking         subrequestScratch
 
-	calling session.Transport // calling is the connection whose HTTP handler is running, or nil. It is reset if the handler panics.
+	// calling is the connection whose HTTP handler is running, or nil. It is reset if the handler panics.
+	calling session.Transport
 }
 
 // resetScratch clears the scratch memory after a panic, which may have left it inconsistent.

@@ -38,9 +38,10 @@ type wseConn interface {
 // A wseState is the part of an HTTP connection's state that belongs to WebSocket emulation. At most one of up and poll
 // is set.
 type wseState struct {
-	up      *upload              // up is set while the current request uploads messages.
-	poll    *longPoll            // poll is set while the current request waits for messages.
-	session *emulation.WebSocket // session is the emulated WebSocket of the last request. It is nil after any other request.
+	up   *upload   // up is set while the current request uploads messages.
+	poll *longPoll // poll is set while the current request waits for messages.
+	// session is the emulated WebSocket of the last request. It is nil after any other request.
+	session *emulation.WebSocket
 }
 
 // isActive reports whether an upload or a long poll is in progress.
@@ -255,7 +256,8 @@ func (h *wseHandler) longPoll(c wseConn, s *emulation.WebSocket, req *request) o
 type longPoll struct {
 	emulation.Poll
 	delivery
-	x *exchange // x has a concrete type, because an interface would put each idle client's poll into a larger size class.
+	// x has a concrete type, because an interface would put each idle client's poll into a larger size class.
+	x *exchange
 }
 
 func (x *exchange) newLongPoll(d delivery) *longPoll { return &longPoll{delivery: d, x: x} }

@@ -93,8 +93,9 @@ type location struct {
 	otherHosts hostList
 	path       []byte
 	kind       Kind
-	below      []byte // below is the escaped path after the route's prefix. It is unknown when a reload routes a session again.
-	lacksHost  bool   // The request has no host, so the backend will choose its default virtual host.
+	// below is the escaped path after the route's prefix. It is unknown when a reload routes a session again.
+	below     []byte
+	lacksHost bool // The request has no host, so the backend will choose its default virtual host.
 }
 
 // appendOwners appends the other routes that a backend could match the location to. own describes the route that

@@ -65,8 +65,9 @@ type Target[R Route] struct {
 	isOriginClaimed bool          // No browser has vouched for the origin. See distrustEmbedded.
 	found           R             // found is the route that the URL matched: Route, or the balancer that has chosen Route.
 	otherHosts      hostList
-	sessionHost     []byte // sessionHost is the host at which a resumed session began, if the request names another host of its route.
-	scratch         []byte
+	// sessionHost is the host at which a resumed session began, if the request names another host of its route.
+	sessionHost []byte
+	scratch     []byte
 }
 
 // A Place is the kind of endpoint that a request has been routed to.

@@ -11,10 +11,11 @@ import (
 
 // facts holds the inputs of [decide]: what is known about the client, the service and this member.
 type facts struct {
-	query      balance.Query // query has the class, policy and affinity, and the members that the client has tried.
-	kind       front.ClientKind
-	follows    bool     // The client follows redirects, and reconnects to the balancer after a disconnect.
-	optional   bool     // The client also accepts a 101 instead of a redirect, and the redirect would not change the scheme.
+	query   balance.Query // query has the class, policy and affinity, and the members that the client has tried.
+	kind    front.ClientKind
+	follows bool // The client follows redirects, and reconnects to the balancer after a disconnect.
+	// The client also accepts a 101 instead of a redirect, and the redirect would not change the scheme.
+	optional   bool
 	canRetry   bool     // The client is migrating and still has its old connection, so it can be refused safely.
 	innerLogin bool     // The client logs in inside the WebSocket, which works with a redirect but not with a relay.
 	relayed    bool     // The request claims to be relayed by another member. The claim is not verified.
@@ -32,10 +33,12 @@ type facts struct {
 // A table holds the cluster's load balancing targets, as seen by one client. The pick methods return nil if no target
 // is available.
 type table interface {
-	pick(q balance.Query) *balance.Target     // Chooses the target of a redirect.
-	pickNear(q balance.Query) *balance.Target // Chooses a target for a client that stays connected here, to be served or relayed.
-	pickOwn(q balance.Query) *balance.Target  // Chooses a target on this member, for a client that cannot be relayed.
-	visitor() balance.Visitor                 // Identifies the client by address. It costs a system call, so only redirects use it.
+	pick(q balance.Query) *balance.Target // Chooses the target of a redirect.
+	// Chooses a target for a client that stays connected here, to be served or relayed.
+	pickNear(q balance.Query) *balance.Target
+	pickOwn(q balance.Query) *balance.Target // Chooses a target on this member, for a client that cannot be relayed.
+	// Identifies the client by address. It costs a system call, so only redirects use it.
+	visitor() balance.Visitor
 	canServe(t *balance.Target) bool
 	relayAddress(t *balance.Target) (netip.AddrPort, bool)
 }

@@ -27,7 +27,8 @@ func (b *balancer) facts(sq *front.Query, now time.Time) facts {
 	f.query.IsMoving = wishes.IsMoving
 	f.canRetry = f.query.IsMoving && b.policy == balance.Local
 	f.optional = f.follows && sq.Client == front.ClientPlain && b.class == balance.WS && secure == sq.Secure && wishes.IsOptional
-	if redirects, _ := f.redirects(); !redirects || f.optional { // Full reads every loop's counters, so skip it for a mandatory redirect.
+	// Full reads every loop's counters, so skip it for a mandatory redirect.
+	if redirects, _ := f.redirects(); !redirects || f.optional {
 		f.full = b.all.Full()
 		f.overLimit = f.full && b.all.OverLimit()
 	}
@@ -80,7 +81,8 @@ func (c clientTable) canServe(t *balance.Target) bool {
 
 // relayAddress returns the address of t, and reports whether the client can be relayed there.
 func (c clientTable) relayAddress(t *balance.Target) (netip.AddrPort, bool) {
-	if r := c.all.RouteOf[t.URI]; t.Local && (r == nil || r.Site == nil) { // A local HTTP handler is relayed to, as it needs its own host and path.
+	// Of the local targets, only an HTTP handler is reached by a relay, because it needs its own host and path.
+	if r := c.all.RouteOf[t.URI]; t.Local && (r == nil || r.Site == nil) {
 		return netip.AddrPort{}, false
 	}
 	// Without a cluster key, the relay cannot vouch for the client's certificate to another member.

@@ -8,7 +8,8 @@ import (
 // A KeptMembership is the snapshot of a socket's multicast group membership, for a binary upgrade. It is needed because
 // the kernel forgets an interface that has been removed. Releases up to 1.7.0 leave it zero.
 type KeptMembership struct {
-	Index   int    // Index identifies the interface on which the socket has joined. It is 0 while that interface is missing.
+	// Index identifies the interface on which the socket has joined. It is 0 while that interface is missing.
+	Index   int
 	Name    string // Name is the name of the interface on which the socket has joined.
 	Awaited string // Awaited names the missing interface for which the current one is a substitute, or is empty.
 }

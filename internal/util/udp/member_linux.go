@@ -28,7 +28,8 @@ func (s *Socket) mayBeMember(index int, group netip.Addr) bool {
 	copy(filter.group[offset:], group.AsSlice())
 	size := uint32(unsafe.Sizeof(filter))
 	var errno unix.Errno
-	_ = s.raw.Control(func(fd uintptr) { // Control fails only for a closed socket, which the caller's next call detects.
+	_ = s.raw.Control(func(fd uintptr) {
+		// Control fails only for a closed socket, which the caller's next call detects.
 		_, _, errno = unix.Syscall6(unix.SYS_GETSOCKOPT, fd, uintptr(level), unix.MCAST_MSFILTER,
 			uintptr(unsafe.Pointer(&filter)), uintptr(unsafe.Pointer(&size)), 0)
 	})
