@@ -24,7 +24,12 @@ func (h discardRecorder) Discarded(p []byte) bool {
 func TestClosingTLSReportsOnlyData(t *testing.T) {
 	cert, pool := selfSigned(t)
 	tls13 := &tls.Config{Certificates: []tls.Certificate{cert}, RootCAs: pool, ServerName: "localhost"}
-	gcm, cbc := configOf(tls.TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256), configOf(tls.TLS_ECDHE_ECDSA_WITH_AES_128_CBC_SHA)
+	tls12 := func(suite uint16) *tls.Config {
+		config := tls13.Clone()
+		config.MaxVersion, config.CipherSuites = tls.VersionTLS12, []uint16{suite}
+		return config
+	}
+	gcm, cbc := tls12(tls.TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256), tls12(tls.TLS_ECDHE_ECDSA_WITH_AES_128_CBC_SHA)
 	type sender func(wire net.Conn, client *tls.Conn, peer records)
 	closeNotify := func(_ net.Conn, c *tls.Conn, _ records) { c.CloseWrite() }
 	twoBytes := func(_ net.Conn, c *tls.Conn, _ records) { c.Write([]byte("hi")) }
