@@ -17,8 +17,9 @@ import (
 	"github.com/kzfast/kzfast/internal/util/unixsock"
 )
 
-// DialContext is [Dial] for a goroutine that may block. The socket stays on l, so it has the same layers, errors and
-// limits as any other. The error of a TCP connect is a [*net.OpError] with the operation "dial".
+// DialContext is like [Dial], but blocks until it has connected, and returns a [net.Conn]. The socket stays on the
+// event loop l, so it has the same layers, errors and limits as any other connection. A failed TCP connect returns a
+// [*net.OpError] with the Op "dial".
 func DialContext(ctx context.Context, l *engine.Loop, to session.DialInfo) (net.Conn, error) {
 	c := &blockingConn{loop: l, addr: to.Addr, changed: make(chan struct{})}
 	if !l.Post(func() { c.dial(to) }) {
@@ -31,23 +32,23 @@ func DialContext(ctx context.Context, l *engine.Loop, to session.DialInfo) (net.
 	return c, nil
 }
 
-// A blockingConn passes bytes between a goroutine and a connection on a loop. It holds one read at most, and a write
-// returns when the connection has room for more. Unlike a socket pair, it takes no descriptors and keeps a reset apart
-// from an orderly end.
+// A blockingConn adapts a connection on an event loop to [net.Conn]. It buffers at most one read, and a write returns
+// once the connection is below its high-water mark. Unlike a socket pair, it needs no extra file descriptors, and
+// distinguishes a reset from an orderly close.
 type blockingConn struct {
 	loop *engine.Loop
 	addr netip.AddrPort
 
-	// For the loop only.
+	// These fields are used only on the event loop.
 	t       session.Transport
 	isProbe bool
 
 	sentEOF, sawEOF bool
 
-	mu            sync.Mutex    // guards what follows
-	changed       chan struct{} // is closed and replaced after each change
+	mu            sync.Mutex    // guards the fields below
+	changed       chan struct{} // closed and replaced after each state change, to wake blocked goroutines
 	isConnected   bool
-	isWriting     bool // the loop has not taken a write yet, or is above its high-water mark
+	isWriting     bool // the loop has not processed a write yet, or the connection is above its high-water mark
 	hasEOF        bool
 	received      [][]byte
 	err           error // why the connection has ended
@@ -65,7 +66,7 @@ func (c *blockingConn) dial(to session.DialInfo) {
 	})
 }
 
-// update changes the state, and wakes those who wait for that.
+// update runs change under the lock, and wakes all goroutines that are blocked in await.
 func (c *blockingConn) update(change func()) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -74,7 +75,8 @@ func (c *blockingConn) update(change func()) {
 	c.changed = make(chan struct{})
 }
 
-// await returns once isDone, which runs under the lock, reports true, or the connection has ended, or the deadline has passed.
+// await blocks until isDone reports true, the connection ends, or the deadline passes. It returns an error in the last
+// two cases. isDone runs with c.mu held.
 func (c *blockingConn) await(deadline *time.Time, isDone func() bool) error {
 	for {
 		c.mu.Lock()
@@ -101,15 +103,15 @@ func (c *blockingConn) await(deadline *time.Time, isDone func() bool) error {
 	}
 }
 
-// end records the first reason for the end of the connection.
+// end records err as the reason why the connection has ended, unless there already is one.
 func (c *blockingConn) end(err error) { c.update(func() { c.err = cmp.Or(c.err, err) }) }
 
-// abort ends a dial without waiting for the loop, which may be stopped or frozen.
+// abort cancels the dial with err. The caller of DialContext is woken even if the event loop is stopped or frozen.
 func (c *blockingConn) abort(err error) {
 	if errors.Is(err, context.DeadlineExceeded) {
-		err = os.ErrDeadlineExceeded // as package net reports it
+		err = os.ErrDeadlineExceeded // the error that package net uses for a timeout
 	}
-	const loopPatience = 100 * time.Millisecond // only the loop knows whether the TCP connect was done
+	const loopPatience = 100 * time.Millisecond // give the loop a moment, since only it knows whether the TCP connect had finished
 	time.AfterFunc(loopPatience, func() { c.end(err) })
 	c.loop.Post(func() {
 		c.end(c.describe(err))
@@ -117,7 +119,8 @@ func (c *blockingConn) abort(err error) {
 	})
 }
 
-// describe marks err if it has ended a TCP connect. Loop only.
+// describe wraps err in a [*net.OpError] with the Op "dial" if the TCP connect was still in progress. It must run on
+// the event loop.
 func (c *blockingConn) describe(err error) error {
 	t := c.t
 	if held, ok := t.(*OverTLS); ok {
@@ -150,7 +153,7 @@ func (c *blockingConn) Read(p []byte) (n int, err error) {
 }
 
 func (c *blockingConn) Write(p []byte) (int, error) {
-	own := append([]byte(nil), p...) // the caller may go on before the loop comes to it
+	own := append([]byte(nil), p...) // copy p, since Write may return before the loop has sent it
 	c.update(func() { c.isWriting = true })
 	c.loop.Post(func() {
 		if c.t.Send(own); !c.t.Over() {
@@ -163,7 +166,7 @@ func (c *blockingConn) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// CloseWrite half-closes the connection, if it can.
+// CloseWrite half-closes the connection, if the transport supports that.
 func (c *blockingConn) CloseWrite() error {
 	c.loop.Post(func() {
 		c.sentEOF = c.t.CloseWrite()
@@ -172,14 +175,16 @@ func (c *blockingConn) CloseWrite() error {
 	return nil
 }
 
-// closeIfDone frees the connection once both directions have ended. What it has received can still be read. Loop only.
+// closeIfDone closes the transport once both directions have been shut down. Data that was already received can still
+// be read. It must run on the event loop.
 func (c *blockingConn) closeIfDone() {
 	if c.sentEOF && c.sawEOF {
 		c.t.Close()
 	}
 }
 
-// Close does not wait for the server's end: as with any socket, what it has sent and nobody has read causes a reset.
+// Close closes the connection without waiting for the server to close its side. As with any socket, unread data from
+// the server causes a reset.
 func (c *blockingConn) Close() error {
 	c.update(func() { c.err, c.received, c.hasEOF = net.ErrClosed, nil, false })
 	c.loop.Post(func() { c.t.CloseFast() })
@@ -203,14 +208,15 @@ func (c *blockingConn) SetWriteDeadline(t time.Time) error {
 	return nil
 }
 
-// A blockingHandler is the loop's side of a blockingConn.
+// A blockingHandler receives the events of a blockingConn's transport, on the event loop.
 type blockingHandler struct{ c *blockingConn }
 
 func (h blockingHandler) Connected() { h.c.update(func() { h.c.isConnected = h.c.err == nil }) }
 func (h blockingHandler) Drained()   { h.c.update(func() { h.c.isWriting = false }) }
 func (h blockingHandler) Timeout()   {}
 
-// ReadsToEnd has the transport deliver a response even if the server has closed without reading the request.
+// ReadsToEnd is a marker method. It makes the transport deliver a response even if the server has closed the connection
+// without reading the request.
 func (h blockingHandler) ReadsToEnd() {}
 
 func (h blockingHandler) EOF() {

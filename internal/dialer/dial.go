@@ -1,11 +1,12 @@
-// Package dialer opens every connection to a backend, and those that carry clients to other members.
+// Package dialer opens all connections to backends, and the connections that relay clients to other members.
 //
-// [Dial] connects a [session.DialInfo] on an event loop. It stacks these steps, each only if the [Path] has it:
+// [Dial] opens the connection that a [session.DialInfo] describes, on an event loop. It takes these steps, each only if
+// the [Path] asks for it:
 //
 //	socket from a source address ─▶ CONNECT to a forward proxy ─▶ preamble ─▶ TLS ─▶ request to a relaying member
 //
-// The handler learns that it is connected after the last step, and its writes are held until then. A goroutine that
-// blocks uses [DialContext], which takes the same steps on a loop.
+// The handler's Connected method is called after the last step, and its writes are buffered until then. Code that may
+// block uses [DialContext], which takes the same steps on an event loop.
 package dialer
 
 import (
@@ -19,36 +20,37 @@ import (
 	"github.com/kzfast/kzfast/internal/util/pacing"
 )
 
-// A Network is what a connection carries, and in what.
+// A Network says whether a connection carries a byte stream or datagrams, and how the datagrams are transported.
 type Network uint8
 
-// The networks.
+// The values of Network.
 const (
-	Stream         Network = iota // bytes, over TCP, a pipe or a tunnel
-	UDP                           // datagrams
-	DatagramStream                // datagrams with a length prefix, over a tunnel
+	Stream         Network = iota // a byte stream over TCP, a pipe or a reverse tunnel
+	UDP                           // datagrams over UDP
+	DatagramStream                // length-prefixed datagrams over a reverse tunnel
 )
 
-// A Path says how to reach a server. The zero value is plain TCP. It does not change once it is in use.
+// A Path says how to connect to a server. The zero value means plain TCP. A Path must not be changed once it is in use.
 type Path struct {
 	Network  Network
-	Sources  *engine.Sources // nil leaves the source address to the system
-	Proxy    *ForwardProxy   // at the address that is dialed; nil for none
-	Preamble []byte          // precedes that of the connection
-	TLS      *TLS            // nil for none
+	Sources  *engine.Sources // the source addresses to bind to; nil lets the system choose
+	Proxy    *ForwardProxy   // the forward proxy that listens at the dialed address; nil for none
+	Preamble []byte          // bytes to send first on every connection, before DialInfo.Preamble
+	TLS      *TLS            // the TLS client configuration; nil for no TLS
 	Wide     bool            // the connection carries many clients; see [engine.ListenOptions]
-	// TLSTimeout is the time for the TLS handshake with the backend, also at a relay, or 0 for the default. See
-	// [Path.UseTLS].
+	// TLSTimeout limits the TLS handshake with the backend, even if a relaying member performs it. 0 means the default.
+	// See [Path.UseTLS].
 	TLSTimeout time.Duration
-	// Relay, if set, replaces all other fields but TLSTimeout: the address is that of a member, which connects to the backend.
+	// Relay, if set, makes the connection go through another member, which connects to the backend. The dialed address
+	// is then that member's, and the path that Relay returns replaces Sources, Proxy, Preamble and TLS.
 	Relay Relay
 }
 
 // CarriesDatagrams implements [session.Path].
 func (p *Path) CarriesDatagrams() bool { return p.Network != Stream }
 
-// ToMember returns the path to the cluster port of another member: from source unless that is zero, with the first byte
-// of its purpose, and then over TLS by config.
+// ToMember returns the path to the cluster port of another member. A connection binds to source unless that is the zero
+// address, sends the byte first to identify its purpose, and then starts TLS with config.
 func ToMember(source netip.Addr, first byte, config *tls.Config) *Path {
 	p := &Path{Preamble: []byte{first}, TLS: NewTLS(config, nil, nil)}
 	if source.IsValid() {
@@ -57,12 +59,13 @@ func ToMember(source netip.Addr, first byte, config *tls.Config) *Path {
 	return p
 }
 
-// An opener makes the handler of a new connection.
+// An opener creates the handler of a new connection.
 type opener = func(session.Transport) session.Handler
 
 var plainTCP Path
 
-// Dial connects as [session.Loop] describes. It must be called on l.
+// Dial opens the connection that to describes, and calls open to create its handler, as documented at [session.Loop].
+// It must be called on the event loop l.
 func Dial(l *engine.Loop, to session.DialInfo, open func(session.Transport) session.Handler) {
 	p := &plainTCP
 	if to.Path != nil {
@@ -85,12 +88,13 @@ func Dial(l *engine.Loop, to session.DialInfo, open func(session.Transport) sess
 	l.DialWith(to.Addr, o, s.openSocket)
 }
 
-// A stack puts the layers of a path between a new socket and the caller's handler.
+// A stack inserts the layers of a [Path], such as a forward proxy and TLS, between a new socket and the caller's
+// handler.
 type stack struct {
 	path         *Path
 	preamble     []byte
-	relayRequest []byte        // nil without a relay
-	relayTimeout time.Duration // for the member to connect to the backend
+	relayRequest []byte        // the request to send to a relaying member; nil without a relay
+	relayTimeout time.Duration // how long the relaying member may take to connect to the backend
 	client       netip.AddrPort
 	isProbe      bool
 	pacing       pacing.Ticket
@@ -117,7 +121,7 @@ func (s stack) openSocket(c *engine.Conn) engine.Handler {
 	return s.open(c)
 }
 
-// openDatagrams sends the preamble as the first datagram.
+// openDatagrams sends each preamble as a datagram, and then creates the caller's handler.
 func (s stack) openDatagrams(t session.Transport) session.Handler {
 	s.writePreamble(t)
 	return s.open(t)

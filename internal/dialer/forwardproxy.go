@@ -12,11 +12,11 @@ import (
 	"github.com/kzfast/kzfast/internal/session"
 )
 
-// A ForwardProxy is an HTTP proxy that is asked for a connection by CONNECT (RFC 9110 §9.3.6).
+// A ForwardProxy is an HTTP proxy through which connections are opened with the CONNECT method (RFC 9110 §9.3.6).
 type ForwardProxy struct {
-	Name   string // its host and port, for errors
+	Name   string // the proxy's host and port, for error messages
 	User   *url.Userinfo
-	Target string // the host and port behind it. The proxy looks the name up: its rules are likely to name it.
+	Target string // the host and port to connect to; not resolved here, since the proxy's rules probably use the name
 }
 
 // maxProxyResponse limits the response to CONNECT, in bytes.
@@ -32,8 +32,9 @@ func (p *ForwardProxy) request() []byte {
 	return append(head, "\r\n"...)
 }
 
-// parseResponse reports whether read is the whole response, and what is wrong with it. Our protocols begin with the
-// client, so nothing follows.
+// parseResponse parses the proxy's response to CONNECT from the bytes in read. It reports whether the response is
+// complete, and returns an error unless it is a success. No data can follow it, because the client speaks first in all
+// protocols that use a proxy.
 func (p *ForwardProxy) parseResponse(read []byte) (whole bool, err error) {
 	var r http1.Response
 	switch n, err := r.ParseLoose(read); {
@@ -51,15 +52,16 @@ func (p *ForwardProxy) parseResponse(read []byte) (whole bool, err error) {
 	return true, nil
 }
 
-// ask sends the request on t, and returns the handler that gives t to next once the proxy has agreed.
+// ask sends the CONNECT request on t. It returns a handler that reads the response, and passes t on to next after a
+// success.
 func (p *ForwardProxy) ask(t session.Transport, next *shaking) session.Handler {
 	t.Write(p.request())
 	return &proxyHandshake{Handler: next, next: next, proxy: p, t: t}
 }
 
-// A proxyHandshake handles a connection to a proxy until that has responded.
+// A proxyHandshake handles a connection to a forward proxy until the response to CONNECT has arrived.
 type proxyHandshake struct {
-	session.Handler // next, without its Connected
+	session.Handler // the same as next; the interface type hides its Connected method
 
 	next  *shaking
 	proxy *ForwardProxy

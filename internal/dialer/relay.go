@@ -13,21 +13,23 @@ import (
 	"github.com/kzfast/kzfast/internal/upstream"
 )
 
-// RelayReady is the byte with which a member reports that it has connected to the backend. The other member echoes it,
-// and only then does the backend's data follow. A member that cannot connect closes the connection instead.
+// RelayReady is the byte with which a relaying member reports that it has connected to the backend. The dialing member
+// echoes it, and only then does the backend's data follow. A member that cannot connect to the backend closes the
+// connection instead.
 const RelayReady = 0x01
 
 var errRelayRefused = errors.New("the member has not connected to the backend")
 
-// A Relay is the way to one address of a backend through another member, which adds the backend's TLS.
+// A Relay is a route to one backend address through another member. If the backend uses TLS, that member performs the
+// handshake.
 type Relay interface {
-	// Request returns the path to the member for one connection, and the request that has the member connect to the
-	// backend and send preamble.
+	// Request returns the path to the relaying member for one connection, and the request that tells the member to
+	// connect to the backend and send preamble.
 	Request(preamble []byte) (member *Path, request []byte)
 }
 
-// askRelay opens the link to a member, and sends request. The writes to held wait until the member has reached the backend,
-// and any earlier failure is an [upstream.ErrRelay].
+// askRelay returns an opener that sends request to a relaying member. Writes to held are buffered until the member has
+// connected to the backend. The error of any earlier failure wraps [upstream.ErrRelay].
 func askRelay(request []byte, timeout time.Duration, held *shaking) opener {
 	return func(t session.Transport) session.Handler {
 		t.Write(request)
@@ -35,9 +37,9 @@ func askRelay(request []byte, timeout time.Duration, held *shaking) opener {
 	}
 }
 
-// A relayHandshake handles the connection to a member until that has sent [RelayReady].
+// A relayHandshake handles the connection to a relaying member until the member has sent [RelayReady].
 type relayHandshake struct {
-	held    *shaking // the transport that the service sees meanwhile
+	held    *shaking // the transport that buffers the service's writes until the relay is ready
 	link    *OverTLS
 	timeout time.Duration
 	err     error

@@ -17,16 +17,17 @@ import (
 	"github.com/kzfast/kzfast/internal/util/pacing"
 )
 
-// A TLS is the client's side of the TLS to one host. It is safe for any goroutine.
+// A TLS performs the client side of TLS handshakes with one host. It is safe for concurrent use.
 type TLS struct {
 	shaker *engine.Handshaker
 	ended  func(error)
-	// forProbes has handshake slots of its own, so that a health check does not queue behind a storm.
+	// forProbes returns a handshaker with its own concurrency limit, so that a health check does not queue behind a
+	// storm of clients.
 	forProbes func() *engine.Handshaker
 }
 
-// NewTLS returns the TLS by config. Each connection trusts what roots returns then, and ended learns how its handshake
-// has ended. Both may be nil.
+// NewTLS returns a TLS client that uses config. roots is called for each connection to get the trusted CAs, and ended
+// is called with the result of each handshake. Both may be nil.
 func NewTLS(config *tls.Config, roots func() *x509.CertPool, ended func(error)) *TLS {
 	return newTLS(config, engine.HandshakeOptions{Client: true, Roots: roots}, ended)
 }
@@ -39,8 +40,9 @@ func newTLS(config *tls.Config, o engine.HandshakeOptions, ended func(error)) *T
 	})}
 }
 
-// UseTLS makes p a path over TLS, with config and roots as in [NewTLS]. A handshake may take timeout, but always gets
-// at least [session.DialTimeout]: a short connect timeout is meant to detect a dead host, and must not fail a busy one.
+// UseTLS makes connections over p use TLS, with config and roots as in [NewTLS]. timeout limits the handshake, but is
+// raised to at least [session.DialTimeout]: a short connect timeout is meant to detect a dead host, and must not fail a
+// busy one.
 func (p *Path) UseTLS(config *tls.Config, roots func() *x509.CertPool, timeout time.Duration) {
 	if timeout > session.DialTimeout {
 		p.TLSTimeout = timeout
@@ -48,8 +50,8 @@ func (p *Path) UseTLS(config *tls.Config, roots func() *x509.CertPool, timeout t
 	p.TLS = newTLS(config, engine.HandshakeOptions{Client: true, Roots: roots, Timeout: p.TLSTimeout}, nil)
 }
 
-// hold opens a handler whose writes are held until the handshake by over is done, or without one until the result is told
-// that it is connected.
+// hold creates the caller's handler with open, on a transport that buffers its writes until the connection is ready. If
+// over is set, that is after the TLS handshake. Otherwise it is when Connected or done is called on the result.
 func (k stack) hold(c *engine.Conn, over *TLS, open opener) *shaking {
 	s := &shaking{Conn: c, isProbe: k.isProbe, pacing: k.pacing, dialed: time.Now()}
 	if over != nil {
@@ -62,37 +64,38 @@ func (k stack) hold(c *engine.Conn, over *TLS, open opener) *shaking {
 	return s
 }
 
-// An OverTLS is the transport of a connection that was dialled over TLS.
+// An OverTLS is the transport of a connection that was dialed over TLS, or through a forward proxy or a relay.
 type OverTLS struct {
-	transport.Filter // of the shaking, then of the TLS
+	transport.Filter // wraps a shaking until the connection is ready, and then the established transport
 }
 
-// CloseWrite ends our direction with a close_notify. It is for a connection that is established.
+// CloseWrite half-closes the connection, over TLS with a close_notify alert. The connection must be established.
 func (o *OverTLS) CloseWrite() bool { return o.Transport.CloseWrite() }
 
-// Socket is what it stands for once it is connected.
+// Socket returns the underlying transport. The connection must be established.
 func (o *OverTLS) Socket() session.Transport { return o.Transport }
 
-// A shaking is a dialled connection until its TLS handshake is done: the transport of the
-// handler above, for which it keeps what that writes, and what the socket, and then the
-// TLS, tell of the end.
+// A shaking is a dialed connection whose TLS, proxy or relay handshake is still in progress. To the caller's handler it
+// is a transport, which buffers writes. To the socket and the TLS layer it is a handler, which passes failures on to
+// the caller's handler.
 type shaking struct {
 	*engine.Conn
-	client  TLS // zero without TLS
+	client  TLS // the TLS client; zero without TLS
 	above   session.Handler
 	out     *OverTLS
 	begun   bool
 	late    bool
 	written []byte
-	timeout time.Duration // set from above, for after the handshake
-	paused  bool          // the same
+	timeout time.Duration // the timeout that the caller's handler has set, which is applied again after the handshake
+	paused  bool          // the caller's handler has paused reading, which takes effect after the handshake
 
-	isProbe bool // only its caller ends it
+	isProbe bool // the connection is a health probe, which only its caller may time out
 	pacing  pacing.Ticket
 	dialed  time.Time
 }
 
-// Connected implements [engine.Connected].
+// Connected implements [engine.Connected]. It starts the TLS handshake, or without TLS hands the connection to the
+// caller's handler.
 func (s *shaking) Connected() {
 	if s.client.shaker == nil {
 		s.Conn.SetHandler(s.above)
@@ -105,7 +108,8 @@ func (s *shaking) Connected() {
 	s.Conn.SetHandler(t)
 }
 
-// done puts the TLS in the place of s.
+// done ends the handshake phase: it makes t the transport of the caller's handler, sends the buffered writes, and tells
+// that handler that it is connected. It returns the handler.
 func (s *shaking) done(t session.Transport) engine.Handler {
 	if s.client.ended != nil {
 		s.client.ended(nil)
@@ -130,7 +134,8 @@ func (s *shaking) Closed(err error) {
 	case errors.Is(err, io.EOF):
 		err = outage.ErrNoHandshake
 	case errors.Is(err, syscall.ECONNRESET), errors.Is(err, syscall.EPIPE):
-		// A server whose full listen queue has dropped the first segment after a SYN cookie resets the second.
+		// With SYN cookies, a server whose full listen queue has dropped the first data segment resets the connection
+		// at the second.
 		if w := s.pacing.Watch(0); w.IsPaced() && w.MayRepeat() {
 			err = &pacing.DroppedError{Dialed: s.dialed, WasConnected: true}
 		}
@@ -141,7 +146,8 @@ func (s *shaking) Closed(err error) {
 	s.above.Closed(err)
 }
 
-// Timeout implements [session.Handler].
+// Timeout implements [session.Handler]. It aborts the connection, unless that is a health probe or seems to be waiting
+// in the server's listen queue.
 func (s *shaking) Timeout() {
 	switch {
 	case s.isProbe:
@@ -153,10 +159,10 @@ func (s *shaking) Timeout() {
 	}
 }
 
-// CanRepeat implements [engine.Repeater]: nothing from above has been sent yet.
+// CanRepeat implements [engine.Repeater]. It returns true, since none of the caller's data has been sent yet.
 func (s *shaking) CanRepeat() bool { return true }
 
-// Data, EOF and Drained implement [session.Handler]; they mean nothing yet.
+// Data, EOF and Drained implement [session.Handler]. They do nothing during the handshake.
 func (s *shaking) Data([]byte) {}
 func (s *shaking) EOF()        {}
 func (s *shaking) Drained()    {}
@@ -170,7 +176,7 @@ func (s *shaking) Send(p []byte) { s.Write(p) }
 // Lend implements [session.Transport].
 func (s *shaking) Lend(p []byte) { s.Write(p) }
 
-// Pause implements [session.Transport]. The handshake goes on.
+// Pause implements [session.Transport]. It takes effect only after the handshake.
 func (s *shaking) Pause() { s.paused = true }
 
 // Resume implements [session.Transport].
