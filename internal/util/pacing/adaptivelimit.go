@@ -5,36 +5,38 @@ import "time"
 const (
 	// minLimit is the number of unanswered handshakes that the adaptive limit always allows.
 	minLimit = 2
-	// The server's unloaded latency counts as known after minProbes responses at minLimit. If it has fallen to half of its peak,
-	// maxProbes are needed, since the server may still be processing handshakes that other gateways have queued.
+	// The server's latency without load counts as known after minProbes responses at minLimit. If the latency has
+	// fallen below half of its peak, maxProbes responses are needed, since the server may still be processing
+	// handshakes that other gateways have queued.
 	minProbes, maxProbes = 2, 12
-	// minProbeWeight is the least weight of a new probe in the moving average of their latency.
+	// minProbeWeight is the minimum weight of a new sample in the moving average of the latency without load.
 	minProbeWeight = 0.25
 	// The handshakes that were pending when the limit began count as cleared once only 1/flushFactor of them remain.
 	flushFactor = 16
 )
 
-// An adaptiveLimit caps the unanswered handshakes at the number that the server completes within a target delay, a third of
-// the clients' estimated timeout. By Little's law a handshake then takes about that long, however many gateways share the
-// server.
+// An adaptiveLimit caps the unanswered handshakes at the number that the server completes within a target delay, a
+// third of the clients' estimated timeout. By Little's law a handshake then takes about that long, however many
+// gateways share the server.
 //
-// The limit grows exponentially while the latency is below the target, and otherwise falls to minLimit. The handshakes
-// that pass there are probes: they show the latency without any load of ours. If clients would not wait even for that,
-// the limit is useless. Otherwise the target moves above it, so that the limit can grow again.
+// The limit grows exponentially while the latency is below the target, and otherwise falls to minLimit. Handshakes that
+// are admitted at that minimum serve as probes: they measure the latency without load from this gateway. If even that
+// latency is too long for the clients, the limit is useless. Otherwise the target is raised above that latency, so that
+// the limit can grow again.
 type adaptiveLimit struct {
 	began  time.Time
 	target time.Duration
 	served fadingCount // the clients served within the last target delay
 
-	backlog, earlier int       // the server's backlog when the limit began, and what is left of it
-	flushedAt        time.Time // when that backlog was worked off; zero until then
+	backlog, earlier int       // the server's backlog when the limit began, and how much of that remains
+	flushedAt        time.Time // when the initial backlog was cleared; zero until then
 
 	probes   int
 	unloaded time.Duration // the mean latency of the latest probes
 	peak     time.Duration // the highest mean latency since the limit began
 
-	// maxWait is a little longer than the timeout of the clients that give up. A client that has been held back for that long
-	// bypasses the limit: it is patient, so its login will not be wasted.
+	// maxWait is a little longer than the timeout of the clients that give up. A client that has waited for that long
+	// bypasses the limit: it has a longer timeout, so the server's work for it will not be wasted.
 	maxWait time.Duration
 }
 

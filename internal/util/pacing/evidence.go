@@ -6,7 +6,7 @@ import (
 )
 
 const (
-	// minPatience is how long a client must have waited before leaving to count as a departure, that is, as having timed out.
+	// minPatience is how long a client must have waited before it disconnects to count as having timed out.
 	minPatience = 750 * time.Millisecond
 	// Client timeouts are ignored as noise if there are fewer than minDepartures within about departureWindow.
 	minDepartures, departureWindow = 8, 5 * time.Second
@@ -14,8 +14,8 @@ const (
 	sampleEvery = 16
 	// A server counts as serving nobody after unservedTime without a success, if unservedClients have timed out meanwhile.
 	unservedTime, unservedClients = 2 * time.Second, 32
-	// A server counts as slow for everyone if it serves at most quickShare clients quickly for each one that times out. A
-	// backlog that is served in random order lets that many through by chance.
+	// A server counts as slow for everyone if it serves at most quickShare clients quickly for each one that times out.
+	// That many get through by chance if a backlog is served in random order.
 	quickShare = 1.0 / 16
 	// Demand counts as a surge when clients time out at surgeFactor times the highest rate at which the server has served them.
 	surgeFactor = 1.5
@@ -27,20 +27,23 @@ const (
 	minPause, maxPause = 5 * time.Second, 5 * time.Minute
 	// minRise is the smallest increase in latency that is not ignored as jitter.
 	minRise = 250 * time.Millisecond
-	// usualWindow is how long the usual latency takes to follow a server that has become slower for good.
+	// usualWindow is the time constant with which the baseline latency follows a server that has become permanently
+	// slower.
 	usualWindow = 5 * time.Minute
-	// latencyWeight is the least weight of a new response in the moving average of latency.
+	// latencyWeight is the minimum weight of a new response in the moving average of the latency.
 	latencyWeight = 1.0 / 16
 )
 
-// An evidence decides whether a server is failing its clients because it has too many handshakes.
+// An evidence detects whether a server is failing its clients because it has too many handshakes.
 //
-// A latency that rises while clients give up does not show that: logins that run in parallel vary and drift too, and some
-// clients are impatient. A limit would fail the others. So it takes one of these as well:
+// A rising latency with clients that time out is not enough proof. The latency of logins that run in parallel also
+// varies and drifts, and some clients have short timeouts. A limit would then make the other clients fail too. So one
+// of these signs is required as well:
 //
 //   - the order of the responses shows a queue (see [queueOrder]);
 //   - the [backlog] keeps growing;
-//   - the server has collapsed under a surge: however long clients wait, most of them fail. A limit then has little to lose.
+//   - the server has collapsed under a surge: most clients fail, however long they wait. A limit can then do little
+//     harm.
 type evidence struct {
 	// These fields describe all accepted handshakes, including abandoned ones.
 	mean       time.Duration // the moving average of the latency; 0 before the first response
@@ -52,14 +55,14 @@ type evidence struct {
 
 	// These fields describe the clients that were served.
 	served   fadingCount
-	quick    fadingCount // those served at about the usual latency
-	peakRate float64     // the most clients served per second
+	quick    fadingCount // the clients served at about the baseline latency
+	peakRate float64     // the highest number of clients served per second
 	servedAt time.Time
 
-	// These fields describe the clients that gave up.
+	// These fields describe the clients that timed out.
 	departures fadingCount
 	patience   time.Duration // the moving average of their wait, which estimates their timeout
-	unserved   int           // the departures since servedAt
+	unserved   int           // the number of timeouts since servedAt
 	unsampled  int
 
 	outcomes    *outcomes // nil until a client has waited for minPatience
@@ -144,7 +147,8 @@ func (e *evidence) isOverloaded(now time.Time, isShedding bool, longestWait func
 	return now.Sub(e.collapsedAt) >= minCollapse
 }
 
-// isWasting reports whether the server has become slower, and mostly works for clients that have left.
+// isWasting reports whether the server has become slower, and does most of its work for clients that have already
+// disconnected.
 func (e *evidence) isWasting(now time.Time) bool {
 	return e.fails(now, 1) && now.Sub(e.lateAt) < departureWindow && e.hasRisen(e.mean)
 }
@@ -168,8 +172,8 @@ func (e *evidence) hasSurge(now time.Time) bool {
 	return e.departures.at(now, departureWindow)/departureWindow.Seconds() >= surgeFactor*e.peakRate
 }
 
-// hasCollapsed reports whether most clients fail however long they wait. The server serves either nobody, or only a lucky
-// few, as a long queue in random order does.
+// hasCollapsed reports whether most clients fail however long they wait. The server serves either no client, or only a
+// few by chance, as happens with a long queue in random order.
 func (e *evidence) hasCollapsed(now time.Time, longestWait func() time.Duration) bool {
 	servesByLuck := e.fails(now, 2) && e.isSlowForAll(now)
 	if !servesByLuck && !e.servesNobody(now) {
@@ -181,7 +185,7 @@ func (e *evidence) hasCollapsed(now time.Time, longestWait func() time.Duration)
 
 // fails reports whether at least ratio clients have lately timed out for each one that was served.
 func (e *evidence) fails(now time.Time, ratio float64) bool {
-	if e.departures.n < minDepartures { // the usual case needs no arithmetic
+	if e.departures.n < minDepartures { // skip the decay calculation in the common case
 		return false
 	}
 	return e.departures.at(now, departureWindow) >= max(minDepartures, ratio*e.served.at(now, departureWindow))
@@ -194,7 +198,8 @@ func (e *evidence) servesNobody(now time.Time) bool {
 // isTimely reports whether the latency took is well within the clients' estimated timeout.
 func (e *evidence) isTimely(took time.Duration) bool { return took < e.patience*3/4 }
 
-// takePeakRate returns the highest rate at which the server has served clients, and forgets it: it may be out of date.
+// takePeakRate returns the highest rate at which the server has served clients, and resets it because it may be out of
+// date.
 func (e *evidence) takePeakRate() float64 {
 	rate := e.peakRate
 	e.peakRate = 0
@@ -216,7 +221,8 @@ func blend(mean, sample time.Duration, weight float64) time.Duration {
 	return mean + time.Duration(weight*float64(sample-mean))
 }
 
-// A fadingCount approximates the number of events within a window of time.
+// A fadingCount is an exponentially decaying counter. It approximates the number of events within a sliding window of
+// time.
 type fadingCount struct {
 	n    float64
 	last time.Time
@@ -235,9 +241,10 @@ func (c *fadingCount) add(now time.Time, window time.Duration) float64 {
 // apart.
 const minSteps, stepInterval = 10, 200 * time.Millisecond
 
-// A queueOrder recognizes a first-in, first-out queue that gets at least 2.5 times what it can serve. Its responses come in
-// the order of their handshakes, but at least 2.5 times as far apart. Random latencies keep no order, and one that drifts
-// keeps the spacing unless it rises by 1.5 s each second. The zero value is ready.
+// A queueOrder detects a first-in, first-out queue at the server that receives at least 2.5 times what it can serve.
+// The responses of such a queue come in the order of their handshakes, but at least 2.5 times as far apart. Random
+// latencies do not preserve the order, and a drifting latency matches only if it rises by 1.5 s per second. The zero
+// value is ready to use.
 type queueOrder struct {
 	steps             int
 	began, answeredAt time.Time // the start and the end of the latest sampled handshake
@@ -255,7 +262,7 @@ func (o *queueOrder) add(now, began time.Time) {
 		o.steps = max(o.steps-2, 0)
 	case began.After(o.began):
 		o.steps = min(o.steps+1, 2*minSteps)
-	case o.steps > 0: // several workers blur the order
+	case o.steps > 0: // tolerate some reordering, since the server may have several workers
 		o.steps--
 		return
 	}
@@ -266,12 +273,13 @@ func (o *queueOrder) showsQueue(now time.Time) bool {
 	return o.steps >= minSteps && now.Sub(o.answeredAt) < departureWindow
 }
 
-// A server is falling behind once its backlog has grown by a quarter of the new handshakes in minRounds
-// rounds, and has not shrunk in between.
+// A server counts as falling behind after minRounds rounds of roundTime in which its backlog has grown by at least a
+// quarter of the new handshakes. A round without any growth resets the count.
 const minRounds, roundTime = 6, 5 * time.Second
 
-// A backlog estimates how many handshakes a server has not answered, including those whose clients have left. At a server
-// without a queue it levels off after one login's time, however slow that is. The zero value is ready.
+// A backlog estimates how many handshakes a server has not answered, including those whose clients have disconnected.
+// If the server has no queue, the estimate stops growing after the duration of one handshake, however long that is. The
+// zero value is ready to use.
 type backlog struct {
 	size   int
 	rounds int // the number of rounds in which size has grown

@@ -5,9 +5,10 @@ import (
 	"time"
 )
 
-// FirstMessages detects an overload at a server whose login is the first message rather than the handshake. It only feeds
-// an alarm. Clients also leave without a reply for harmless reasons, so it looks for many that leave after the same wait,
-// which indicates a timeout. It is safe for any goroutine, and the zero value is ready.
+// FirstMessages detects an overload at a server that authenticates clients by their first message rather than in the
+// handshake. It is used only for an alarm. Clients also disconnect without a reply for harmless reasons, so it looks
+// for many that disconnect after the same wait, which indicates a timeout. It is safe for concurrent use, and the zero
+// value is ready to use.
 type FirstMessages struct {
 	mu         sync.Mutex
 	timeout    time.Duration // the wait after which most clients leave
@@ -15,7 +16,8 @@ type FirstMessages struct {
 	status     Period
 }
 
-// Unanswered counts a client that has left after waiting that long for the reply to its first message.
+// Unanswered counts a client that has disconnected without a reply to its first message. waited is how long it had
+// waited.
 func (f *FirstMessages) Unanswered(waited time.Duration) {
 	if waited < minPatience || waited > maxQueued {
 		return

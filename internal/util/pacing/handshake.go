@@ -20,11 +20,11 @@ type Handshake struct {
 	element     *list.Element
 	client      netip.Addr
 	began       time.Time
-	waited      time.Duration // how long the client was held back before began
-	weight      int           // how many handshakes it stands for in the backlog; more than 1 for a sample
+	waited      time.Duration // how long a limit delayed the client before the handshake began
+	weight      int           // how many handshakes this one represents in the backlog; more than 1 for a sample
 	wasLimited  bool
-	isExempt    bool // it does not count against the adaptive limit
-	isProbe     bool // it began while the adaptive limit was at its minimum
+	isExempt    bool // the handshake does not count against the adaptive limit
+	isProbe     bool // the handshake began while the adaptive limit was at or near its minimum
 	isAbandoned bool
 }
 
@@ -49,7 +49,7 @@ func (h *Handshake) Answered(isAccepted bool) {
 	if s.MayThrottle() && !h.isExempt && !h.isAbandoned {
 		s.adaptive.served.add(now, s.adaptive.target)
 	}
-	if !isAccepted { // a rejection is no evidence, since any client can request a slow URL
+	if !isAccepted { // a slow rejection does not show an overload, since any client can request a slow URL
 		return
 	}
 	s.evidence.addResponse(now, h)

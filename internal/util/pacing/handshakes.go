@@ -16,17 +16,18 @@ const (
 	// that the server takes for trickleResponses responses, clamped to these bounds, so that the extra ones do not overload a
 	// very slow server.
 	minTrickle, maxTrickle, trickleResponses = time.Second, 8 * time.Second, 4
-	// limitHoldTime is how long the adaptive limit lasts after a client last had to wait. Others may be in their backoff.
+	// limitHoldTime is how long the adaptive limit stays on after a client last had to wait, since other clients may
+	// still be in their reconnect backoff.
 	limitHoldTime = 10 * time.Second
-	// A handshake hangs if it takes hangFactor times the mean latency.
+	// A handshake counts as hanging once it has taken hangFactor times the mean latency, plus minRise.
 	hangFactor = 4
 )
 
-// Handshakes limits the unanswered WebSocket handshakes at one server, for a server that accepts every connection and
-// queues behind its listener. It is safe for any goroutine, and the zero value is ready.
+// Handshakes limits the unanswered WebSocket handshakes at one server. It protects a server that accepts every
+// connection and queues the requests internally. It is safe for concurrent use, and the zero value is ready to use.
 //
-// A fixed limit always applies. An [adaptiveLimit] begins with [evidence] of an overload, and ends when it does not help
-// or is no longer needed.
+// A configured limit always applies. An [adaptiveLimit] is turned on when there is [evidence] of an overload, and off
+// when it does not help or is no longer needed.
 type Handshakes struct {
 	isLimited atomic.Bool // the adaptive limit applies
 	sampler   sampler
@@ -61,9 +62,9 @@ func (s *Handshakes) Status() (full Period, pending int) {
 type Limit struct {
 	Fixed      int // the configured maximum; 0 for none
 	Adaptive   bool
-	IsShedding bool          // clients time out in a queue of the caller, so more arrive than handshakes begin
+	IsShedding bool          // clients also time out in the caller's own queue, so the demand exceeds the rate of handshakes
 	HasWaited  bool          // the client comes from the wait queue, so it may be the one that periodically passes a full limit
-	Waited     time.Duration // how long the client has been held back; 0 if the caller cannot tell whether it has left
+	Waited     time.Duration // how long the limit has delayed the client; 0 if the caller cannot detect a disconnect
 }
 
 // IsFull reports whether a handshake of client has to wait.
@@ -95,7 +96,8 @@ func (s *Handshakes) isFull(now time.Time, client netip.Addr, limit Limit) bool 
 	return isFull
 }
 
-// limits reports whether the adaptive limit applies to client, and ends one that nobody has needed lately.
+// limits reports whether the adaptive limit applies to client. It turns the limit off if no client has had to wait for
+// limitHoldTime.
 func (s *Handshakes) limits(now time.Time, client netip.Addr) bool {
 	if s.MayThrottle() && now.Sub(latest(s.status.Until, s.adaptive.began)) > limitHoldTime {
 		s.isLimited.Store(false)
@@ -127,13 +129,13 @@ func (s *Handshakes) Begin(client netip.Addr, limit Limit) *Handshake {
 		h.isExempt = true
 		s.exempt++
 	}
-	if !h.isExempt || limit.Fixed > 0 { // Nobody is exempt from the fixed limit.
+	if !h.isExempt || limit.Fixed > 0 { // no client is exempt from the fixed limit
 		s.admittedAt = now
 	}
 	return h
 }
 
-// longestWait returns the age of the oldest handshake whose client is still there.
+// longestWait returns the age of the oldest handshake whose client is still connected.
 func (s *Handshakes) longestWait() time.Duration {
 	for e := s.pending.Front(); e != nil; e = e.Next() {
 		if h := e.Value.(*Handshake); !h.isAbandoned {
@@ -143,7 +145,7 @@ func (s *Handshakes) longestWait() time.Duration {
 	return 0
 }
 
-// remove frees the place of h, unless it is free already.
+// remove takes h off the list of pending handshakes, if it is still on it.
 func (s *Handshakes) remove(h *Handshake) {
 	if h.element == nil {
 		return
@@ -155,7 +157,7 @@ func (s *Handshakes) remove(h *Handshake) {
 	}
 }
 
-// review adapts the adaptive limit to h, which has just been accepted, and ends a limit that does not help.
+// review updates the adaptive limit after the server has accepted h, and turns the limit off if it does not help.
 func (s *Handshakes) review(now time.Time, h *Handshake) {
 	s.adaptive.addAccepted(now, h, &s.evidence)
 	if s.adaptive.isUseless(&s.evidence) {
@@ -200,8 +202,9 @@ type sampler struct {
 
 func (s *sampler) takeAll() { s.allUntil.Store(monotonic.Now() + int64(limitHoldTime)) }
 
-// Samples reports whether a request should be tracked with [Handshakes.Begin]. It is for requests that are too frequent to
-// pay for a lock and an allocation each: a sample suffices until the server is slow or a client gives up.
+// Samples reports whether a request should be tracked with [Handshakes.Begin]. It is for requests that are too frequent
+// to afford a lock and an allocation each. Only one per sampleInterval is tracked, until the server is slow or a client
+// times out.
 func (s *Handshakes) Samples() bool {
 	now, next := monotonic.Now(), s.sampler.next.Load()
 	if s.MayThrottle() || s.sampler.isSlow.Load() || now < s.sampler.allUntil.Load() {
@@ -210,11 +213,11 @@ func (s *Handshakes) Samples() bool {
 	return now >= next && s.sampler.next.CompareAndSwap(next, now+int64(sampleInterval))
 }
 
-// maxSources is the most client networks that are limited selectively. If clients of more give up, the limit applies to
-// everyone.
+// maxSources is the maximum number of client networks that are limited selectively. If clients from more networks time
+// out, the adaptive limit applies to all clients.
 const maxSources = 4
 
-// A sources lists the networks (IPv4 addresses or IPv6 /64s) whose clients have given up lately.
+// sources lists the networks (IPv4 addresses or IPv6 /64s) whose clients have recently timed out.
 type sources []source
 
 type source struct {
@@ -244,10 +247,11 @@ func networkOf(client netip.Addr) netip.Prefix {
 	return network
 }
 
-// A HandshakesSnapshot is what [Handshakes] has learned about its server, across an upgrade. A new process that begins in an
-// overload would otherwise take that latency for the usual one. The field names are part of the saved state.
+// A HandshakesSnapshot saves a server's measured latency and peak rate across a binary upgrade. A new process that
+// starts during an overload would otherwise take the high latency for the baseline. The field names are part of the
+// saved format.
 type HandshakesSnapshot struct {
-	Mean, Usual time.Duration // the latency of the latest handshakes, and that without a queue
+	Mean, Usual time.Duration // the moving average of the latency, and its baseline without a queue
 	PeakPerHour int64         // the highest rate at which the server has served clients
 }
 

@@ -12,8 +12,8 @@ const (
 	outcomeWindow, minWeight = 20 * time.Second, 0.05
 )
 
-// An outcomes is a histogram of how long the latest clients have waited, for those that were served and those that gave
-// up. The zero value is ready.
+// outcomes holds two histograms of recent wait times: one for clients that were served, and one for clients that timed
+// out. The zero value is ready to use.
 type outcomes struct {
 	served, departed [numBuckets]float32
 	fadedAt          time.Time
@@ -52,7 +52,7 @@ func (o *outcomes) rewardPatience() bool {
 	return surplus >= minWeight
 }
 
-// longestPatience returns a little more than the longest wait after which a client has given up.
+// longestPatience returns a little more than the longest timeout that has recently been seen among the clients.
 func (o *outcomes) longestPatience() time.Duration {
 	i := numBuckets - 1
 	for i > 0 && o.departed[i] < minWeight {

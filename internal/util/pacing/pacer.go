@@ -1,14 +1,17 @@
-// Package pacing limits new connections to a server to what its listen queue takes.
+// Package pacing limits the rate of new connections to a server to what its listen queue can hold.
 //
-// A kernel acknowledges a connection only if it fits the listen queue, and drops the rest. TCP repeats those after one
-// second and then ever more slowly, long after the server has become idle. A [Pacer] does nothing until the kernel
-// shows such drops. From then on it allows a window of connects at a time. One that is not acknowledged within a round
-// trip is given up, and its place goes to the client that has waited longest.
+// A kernel acknowledges a connection only if it fits into the listen queue, and drops the rest. TCP retransmits those
+// after one second and then with exponential backoff, long after the server has become idle. A [Pacer] does nothing
+// until the TCP state of its dials shows such drops. From then on it limits the number of concurrent connects (the
+// window). A connect that is not acknowledged within about two round trips is aborted, and the client that has waited
+// longest dials next.
 //
-// The window follows acknowledgments, not responses. So a server that logs clients in one by one always has a full queue,
-// and one that is slow but accepts them all is never held back. Several gateways can share a server without talking.
+// The window depends on TCP acknowledgments, not on responses. So a server that handles logins one at a time always has
+// a full queue to work on, and a server that is slow but accepts every connection is never throttled. Several gateways
+// can share a server without coordinating.
 //
-// A server that accepts every connection drops none. There, [Handshakes] limits how many await their response.
+// A server that accepts every connection drops none. For such a server, [Handshakes] limits how many handshakes await
+// their response.
 package pacing
 
 import (
@@ -22,8 +25,9 @@ const (
 	// holdTime is how long connects stay throttled after the listen queue last overflowed, or a client last had to wait.
 	holdTime = 5 * time.Second
 
-	// overflowing is the share of dropped connects above which the cause is a full queue rather than packet loss. The share is
-	// a moving average in which each connect has dropWeight, so three drops in a row exceed it.
+	// overflowing is the drop rate above which the cause is taken to be a full listen queue rather than packet loss.
+	// The drop rate is a moving average in which each connect has the weight dropWeight, so three drops in a row exceed
+	// the threshold.
 	overflowing, dropWeight = 0.3, 1.0 / 8
 
 	// A connect may take two round trips plus minAllowance. That is short, because a server can empty a small listen queue in
@@ -32,10 +36,11 @@ const (
 	// maxBackoff caps the extra time between redials while the server acknowledges nothing. With more, another gateway that
 	// redials more often would win every opening in the listen queue.
 	maxBackoff = 20 * time.Millisecond
-	// unknownRTT stands for the round trip until one is measured.
+	// unknownRTT is the assumed round-trip time until one has been measured.
 	unknownRTT = 100 * time.Millisecond
 
-	// reorderTime is how much later than a queued connection another may have been dialed and still be served first.
+	// reorderTime is the tolerance for a server that responds out of order. A connection counts as overtaken only if
+	// the server has answered another that was dialed at least this much later.
 	reorderTime = 2 * time.Second
 )
 
@@ -52,14 +57,14 @@ type Pacer struct {
 	Handshakes Handshakes
 
 	mu          sync.Mutex
-	inFlight    int // connects that are not acknowledged, with or without pacing
+	inFlight    int // the number of unacknowledged connects, throttled or not
 	window      window
 	blockers    int           // the number of connections awaiting a TCP retransmission, for which new connects pause
 	until       time.Time     // when the throttling of connects ends; zero while it is off
 	hasDemand   bool          // a client has had to wait for a connect since the last call of Queue.OnRoom
 	hasRTTProbe bool          // a connect is being kept open to measure the round trip; see Watch.keepAsRTTProbe
-	suspended   bool          // pacing is off until the server takes a connection again
-	rtt         time.Duration // 0 until a check has measured it
+	suspended   bool          // pacing is off until the server accepts a connection again
+	rtt         time.Duration // the round-trip time; 0 until Watch.Check has measured it
 	fastest     time.Duration // the fastest response so far, or 0; it stands in for an unknown rtt
 	dropShare   float64
 	overflowAt  time.Time // when a connect was last dropped while the drop rate indicated a full listen queue
@@ -88,15 +93,15 @@ func (p *Pacer) Status() Status {
 	return p.status
 }
 
-// ProgressAt returns when the server has last acknowledged a connection, or responded on a new one.
+// ProgressAt returns when the server last acknowledged a connection, or responded on a new one.
 func (p *Pacer) ProgressAt() time.Time {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.progressAt
 }
 
-// IsStalled reports whether the server has dropped every connection for about as long as the kernel takes to repeat one. A
-// server that is only busy takes some.
+// IsStalled reports whether the server has dropped every connection for about one SYN retransmission timeout. A server
+// that is only busy would have accepted some.
 func (p *Pacer) IsStalled() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -165,17 +170,18 @@ func (p *Pacer) notifyAndUnlock() {
 	}
 }
 
-// Suspend ends the pacing until the server takes a connection again. It is for one that refuses connections, or has taken
-// none for a whole connect timeout: its clients must fail, or go elsewhere, as quickly as they would without pacing.
+// Suspend turns pacing off until the server accepts a connection again. It is for a server that refuses connections, or
+// has accepted none for a whole connect timeout. Its clients must fail, or fail over, as quickly as they would without
+// pacing.
 func (p *Pacer) Suspend() {
 	p.mu.Lock()
 	p.suspended, p.until = true, time.Time{}
 	p.notifyAndUnlock()
 }
 
-// Refused records a response whose status marks the server down, and suspends the pacing if there have been only such
-// responses for a while. Each health probe brings such a server up for a moment, in which all waiting clients should try
-// it rather than a few.
+// Refused records a handshake rejection that marks the server down, and suspends pacing if there have been only
+// rejections for half a second. Each successful health probe marks such a server up for a moment, and all waiting
+// clients should try it then, rather than only a few.
 func (p *Pacer) Refused() {
 	const longEnough = 500 * time.Millisecond
 	p.mu.Lock()
@@ -189,8 +195,8 @@ func (p *Pacer) Refused() {
 	}
 }
 
-// Served records that the server has responded on a new connection, which has taken elapsed since the dial. A server that
-// accepts in batches shows no other progress for a long time.
+// Served records that the server has responded on a new connection, elapsed after the dial. That counts as progress,
+// because a server that accepts in batches may acknowledge no connect for a long time.
 func (p *Pacer) Served(elapsed time.Duration) {
 	now := time.Now()
 	p.mu.Lock()
@@ -202,8 +208,8 @@ func (p *Pacer) Served(elapsed time.Duration) {
 	p.servedAt, p.servedDial = now, latest(p.servedDial, now.Add(-elapsed))
 }
 
-// IsQueued reports whether a connection that has had no response since it was dialed, age ago, seems to await its turn in
-// the listen queue: the server is responding to those that came before it. Its timeout should wait for that.
+// IsQueued reports whether an unanswered connection, dialed age ago, seems to be waiting in the listen queue, because
+// the server is responding to connections that were dialed earlier. If so, the caller should extend its timeout.
 func (p *Pacer) IsQueued(age time.Duration) bool {
 	now := time.Now()
 	p.mu.Lock()
@@ -237,7 +243,7 @@ func (p *Pacer) noteLoss() bool {
 	return p.dropShare > overflowing
 }
 
-// noteDrop records that the connection of w has been dropped, and begins the pacing if necessary.
+// noteDrop records that the server has dropped the connection that w monitors, and turns pacing on if necessary.
 func (p *Pacer) noteDrop(now time.Time, w *Watch) {
 	isOverflowing := p.noteLoss()
 	if isOverflowing || !p.isPacing(now) {
@@ -268,14 +274,15 @@ func latest(a, b time.Time) time.Time {
 	return b
 }
 
-// A window sizes the number of connects that may be under way at once.
+// A window computes the limit on concurrent connects.
 //
-// It should be small. A SYN that finds the queue full is only dropped. But if several find its last free place, all are
-// acknowledged, and all but one then exist on our side only, which takes the kernel 200 ms to reveal. With one connect
-// at a time that cannot happen, and one is enough unless the server is distant or fast.
+// The limit should be small. A SYN that finds the listen queue full is simply dropped. But if several SYNs compete for
+// the queue's last free entry, all are acknowledged, and all connections but one are then half-open, which takes the
+// kernel 200 ms to reveal. With one connect at a time that cannot happen, and one is enough unless the server is
+// distant or fast.
 //
-// So the limit is only what the server's accept rate needs. By Little's law, that is the total duration of the successful
-// connects in a period, divided by the period. A gain on top lets the rate grow.
+// So the limit is only as large as the server's accept rate needs. By Little's law, that is the total duration of the
+// successful connects in a period, divided by the period. It is multiplied by a gain, so that the rate can grow.
 type window struct {
 	held float64 // the total duration of recent successful connects in seconds, decaying exponentially
 	at   time.Time

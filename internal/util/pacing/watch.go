@@ -6,25 +6,26 @@ import (
 )
 
 const (
-	// slowPoll is the least time between two checks of a new connection's TCP state while connects are not throttled.
+	// slowPoll is the minimum time between two checks of a new connection's TCP state while connects are not throttled.
 	slowPoll = 100 * time.Millisecond
-	// fastPoll is the least time between checks during pacing, for a connection whose first bytes await their ACK.
+	// fastPoll is the minimum time between two checks while connects are throttled, for a connection whose first bytes
+	// await their ACK.
 	fastPoll = 5 * time.Millisecond
 	// dataMargin is the extra wait for an ACK before a connection's first bytes are resent on a new connection. If the ACK is
 	// only late, the server gets them twice. The kernel's next retransmission is 400 ms away.
 	dataMargin = 300 * time.Millisecond
-	// A SYN counts as lost once its ACK is overdueAfter later than the round trip explains. Several such losses start the
-	// throttling before the kernel retransmits the SYNs in one burst. The server would acknowledge that whole burst and drop the
-	// data that follows, which is far harder to recover from.
+	// A SYN counts as lost once its ACK is more than overdueAfter late, allowing for the round trip. Several such
+	// losses start the throttling before the kernel retransmits the SYNs in one burst. The server would acknowledge
+	// that whole burst and drop the data that follows, which is far harder to recover from.
 	overdueAfter = 200 * time.Millisecond
-	// rttProbeTime is how long a connect is kept open to measure the round trip. It ends just before the kernel would repeat
-	// the SYN.
+	// rttProbeTime is how long a connect is kept open to measure the round trip. It ends just before the kernel would
+	// retransmit the SYN.
 	rttProbeTime = 900 * time.Millisecond
 	// maxRepeats caps how often a client's first bytes are resent on a new connection. A broken path may pass SYNs but never
 	// data.
 	maxRepeats = 3
-	// A dial is no longer aborted once only lastTry remains of its connect timeout. So a host that takes no connections causes
-	// an ordinary timeout.
+	// A dial is no longer aborted and retried once only lastTry remains of its connect timeout. A host that accepts no
+	// connections therefore causes an ordinary timeout.
 	lastTry = 500 * time.Millisecond
 
 	// Dropped bytes that are unsafe to resend on a new connection rely on TCP retransmission, which succeeds only if the listen
@@ -53,8 +54,8 @@ type Ticket struct {
 	pacer    *Pacer
 	taken    time.Time // when the dial was reserved with Pacer.Reserve; zero if it was not
 	observed *Pacer    // the server's pacer, if the dial does not count against its connect limit
-	// Waited is the part of the connect timeout that the client has used up: the time for which it has waited while the
-	// server has taken no connection from anyone.
+	// Waited is the part of the connect timeout that the client has already used up. It counts only the time in which
+	// the server has accepted no connection at all.
 	Waited time.Duration
 	// Repeats is how often the server has dropped this client's first bytes after a successful connect.
 	Repeats int
@@ -107,7 +108,7 @@ type Watch struct {
 	held     time.Duration // how long the dial counted against the connect limit; set once it has connected
 	began    time.Time
 	deadline time.Time // the end of the connect timeout; zero for none
-	resentAt time.Time // when a check first saw that the kernel has repeated the SYN
+	resentAt time.Time // when a check first saw that the kernel had retransmitted the SYN
 	isPaced  bool      // the dial began while connects to the server were throttled
 	isStuck  bool      // the connection is counted as dropped, but stays open for a TCP retransmission
 
@@ -160,12 +161,12 @@ func (w *Watch) FirstCheckDelay() time.Duration {
 
 // A State is the TCP progress of a new connection, from which [Watch.Check] decides whether the server has dropped it.
 type State struct {
-	Connected    bool          // the SYN is acknowledged, which a full queue does not rule out
+	Connected    bool          // the SYN is acknowledged, which can happen even if the listen queue is full
 	Acknowledged bool          // the first bytes are acknowledged too, or none will be sent
 	Resent       bool          // the kernel has retransmitted the unacknowledged SYN or data
 	SinceSent    time.Duration // the time since the kernel last sent bytes
 	RTT          time.Duration // 0 if unknown
-	// Repeatable says that the first bytes may be sent again on another connection.
+	// Repeatable is true if the first bytes are safe to resend on another connection.
 	Repeatable bool
 }
 
@@ -236,8 +237,8 @@ func (w *Watch) CheckResent() error {
 	return &DroppedError{Dialed: w.began}
 }
 
-// noteConnected records that the TCP handshake is complete, and stops counting w as a connect in progress. Held lock:
-// pacer.mu.
+// noteConnected records that the TCP handshake is complete, and stops counting w as a connect in progress. The caller
+// must hold w.pacer.mu.
 func (w *Watch) noteConnected(s State, now time.Time) {
 	w.wasConnected, w.isStuck, w.held = true, false, now.Sub(w.taken)
 	if !w.isPaced { // an unthrottled dial is polled late, so the round trip is a better estimate
@@ -246,8 +247,8 @@ func (w *Watch) noteConnected(s State, now time.Time) {
 	w.leaveWindow()
 }
 
-// leaveWindow stops counting w as a connect in progress, or as the one kept open to measure the round trip. Held lock:
-// pacer.mu.
+// leaveWindow stops counting w as a connect in progress, or as the one kept open to measure the round trip. The caller
+// must hold w.pacer.mu.
 func (w *Watch) leaveWindow() {
 	if w.isRTTProbe {
 		w.isRTTProbe, w.pacer.hasRTTProbe = false, false
@@ -256,9 +257,9 @@ func (w *Watch) leaveWindow() {
 	}
 }
 
-// keepAsRTTProbe reports whether a connect that seems dropped should stay open to measure the round trip, exempt from the
-// connect limit. One connect at a time stays open while the server acknowledges nothing. Otherwise, if the round trip has
-// grown, every connect would be aborted before its ACK. Held lock: pacer.mu.
+// keepAsRTTProbe reports whether a connect that seems dropped should stay open to measure the round trip, exempt from
+// the connect limit. One connect at a time stays open while the server acknowledges nothing. Otherwise, if the round
+// trip has grown, every connect would be aborted before its ACK. The caller must hold w.pacer.mu.
 func (w *Watch) keepAsRTTProbe(now time.Time) bool {
 	p := w.pacer
 	isStalled := p.progressAt.Before(w.began) && now.Sub(w.began) < rttProbeTime
@@ -269,12 +270,13 @@ func (w *Watch) keepAsRTTProbe(now time.Time) bool {
 	return isStalled && w.isRTTProbe
 }
 
-// isLastTry reports whether the client has almost used up its connect timeout. Held lock: pacer.mu.
+// isLastTry reports whether the client has almost used up its connect timeout. The caller must hold w.pacer.mu.
 func (w *Watch) isLastTry(now time.Time) bool {
 	return !w.deadline.IsZero() && w.deadline.Sub(now) <= lastTry && !w.pacer.progressAt.After(w.began)
 }
 
-// judge reports whether the server has dropped an unacknowledged connection, and when to look again. Held lock: pacer.mu.
+// judge reports whether the server has dropped an unacknowledged connection, and how long to wait before the next
+// check. The caller must hold w.pacer.mu.
 func (w *Watch) judge(s State, now time.Time) (next time.Duration, isDropped bool) {
 	p, age := w.pacer, now.Sub(w.began)
 	allowance, isPacing := p.allowance(now), p.isPacing(now)
@@ -339,7 +341,8 @@ func (w *Watch) Cancel() {
 	}
 }
 
-// end deactivates w, so that it no longer counts against the connect limit or blocks other dials. Held lock: pacer.mu.
+// end deactivates w, so that it no longer counts against the connect limit or blocks other dials. The caller must hold
+// w.pacer.mu.
 func (w *Watch) end() {
 	if !w.wasConnected {
 		w.leaveWindow()
