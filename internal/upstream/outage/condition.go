@@ -20,15 +20,15 @@ const (
 	historyWindow   = time.Minute      // how long samples are kept: the "last minute" that operators are shown
 	confirmGap      = 2 * time.Second  // failures this far apart, with no success between, mean Down rather than a blip
 	minFlapGap      = 3 * time.Second  // flaps closer than this count as one, since a restart under load causes several
-	minFlaps        = 3                // the number of flaps that means Unsteady; a deploy and its rollback cause two
-	minServerErrors = 3                // the least number of 5xx responses for Faulty, since a client can provoke one
-	minLateClients  = 2                // the least number of late clients for Slow, since one may have asked for a lot
-	calmTime        = 20 * time.Second // Unsteady and Slow outlast their cause by this, so that the alarm does not flap
-	failureExpiry   = 2 * time.Minute  // a failure that has not recurred for this long says nothing about the present
-	rareFailures    = 20               // less than one failed attempt in this many is normal under load, not Unsteady
+	minFlaps        = 3                // the minimum number of flaps for Unsteady; a deploy and its rollback cause two
+	minServerErrors = 3                // the minimum number of 5xx responses for Faulty, since a client can provoke one
+	minLateClients  = 2                // the minimum number of late clients for Slow, since one may have sent an expensive request
+	calmTime        = 20 * time.Second // how long Unsteady and Slow outlast their cause, so that the alarm does not flap
+	failureExpiry   = 2 * time.Minute  // a failure that has not recurred for this long is ignored
+	rareFailures    = 20               // a failure rate below 1/rareFailures is normal under load, not Unsteady
 )
 
-// A Sample holds what a backend's counters have gained between two readings.
+// A Sample holds the increase of a backend's counters between two readings.
 type Sample struct {
 	At     time.Time // the time of the later reading
 	Worked uint64
@@ -132,7 +132,7 @@ func (k *HealthHistory) AddProbe(at time.Time, ok bool) {
 // Fails reports whether the backend has failed and not worked since.
 func (k *HealthHistory) Fails() bool { return !k.firstFailure.IsZero() }
 
-// Latest returns the last sample of the past minute in which clients came, if it ended after since.
+// Latest returns the newest sample with any traffic if it was taken after since, and otherwise the zero Sample.
 func (k *HealthHistory) Latest(since time.Time) Sample {
 	if n := len(k.samples); n > 0 && k.samples[n-1].At.After(since) {
 		return k.samples[n-1]
@@ -182,7 +182,7 @@ func (k *HealthHistory) Judge(now time.Time, needsSlowProbe bool) (c Condition, 
 	return "", time.Time{}
 }
 
-// dropOld removes what is old from the front of a list.
+// dropOld removes the leading elements of list for which old returns true.
 func dropOld[T any](list []T, old func(T) bool) []T {
 	for len(list) > 0 && old(list[0]) {
 		list = list[1:]

@@ -26,7 +26,7 @@ const (
 	numResults
 )
 
-// String is the name of a result in metrics.
+// String returns the name of the result in metrics.
 func (r Result) String() string { return [...]string{"ok", "refused", "timeout", "tls", "other"}[r] }
 
 // Figures is a copy of a backend's statistics at one moment.
@@ -105,8 +105,8 @@ func (b *BackEnd) Unanswered(err error) {
 	b.Lost(err, 1)
 }
 
-// LateTime is the wait from which a response or connect counts as slow. It must be a bucket boundary of the latency
-// histograms.
+// LateTime is the latency at or above which a response or a connect counts as slow. It must be a bucket boundary of the
+// latency histograms.
 const LateTime = 2500 * time.Millisecond
 
 // Answered records an HTTP response with its status and latency.

@@ -14,7 +14,7 @@ import (
 type KeptBackEnd struct {
 	URI string
 
-	Reached, Refused, TimedOut, NoTLS, Others uint64 // connects by their results
+	Reached, Refused, TimedOut, NoTLS, Others uint64 // the numbers of connects, by result
 	FailedProbes, Probes                      uint64 // the numbers of failed and of successful probes
 	Took                                      []byte // the encoded histogram of connect times
 

@@ -22,8 +22,8 @@ import (
 
 const (
 	firstLogDelay = time.Second      // lets the first log line count the clients that fail together
-	logInterval   = time.Minute      // the time between log lines during an outage, so that a long one floods no log
-	logPrecision  = time.Second / 10 // probes do not time a recovery more exactly
+	logInterval   = time.Minute      // the time between log lines during an outage, so that a long one does not flood the log
+	logPrecision  = time.Second / 10 // the rounding of an outage's duration in the log; probes are no more precise
 )
 
 // A BackEnd holds the statistics and the outage log of one backend. Its methods are safe for any goroutine, including
@@ -37,7 +37,7 @@ type BackEnd struct {
 	parent *BackEnd // for the statistics of one address, those of its backend; otherwise nil
 	addr   netip.AddrPort
 
-	mu       sync.Mutex // guards what follows
+	mu       sync.Mutex // guards the fields below
 	log      *slog.Logger
 	err      error     // the latest error that has not been logged, or nil
 	clients  int       // the clients that were closed or refused since the last log line
@@ -96,7 +96,8 @@ func (b *BackEnd) Record(err error, clients int, impact Impact) {
 	}
 }
 
-// isOverload reports whether err says nothing about the health of a backend.
+// isOverload reports whether err comes from a limit or from exhausted local resources, and so says nothing about the
+// health of the backend.
 func isOverload(err error) bool {
 	return errors.Is(err, ErrNoneFree) || errors.Is(err, ErrBackedUp) || Exhausted(err)
 }
@@ -160,7 +161,7 @@ func (b *BackEnd) logRecovery() {
 	b.isLogged = false
 }
 
-// Lasted returns the time since an outage began, for a log line.
+// Lasted formats the time since an outage began, for a log line.
 func Lasted(since time.Time) string { return time.Since(since).Round(logPrecision).String() }
 
 // An Impact says what [BackEnd.Record] does with a failure.
@@ -178,7 +179,7 @@ func (b *BackEnd) At(addr netip.AddrPort) *BackEnd {
 	return &BackEnd{uri: b.uri, parent: b, addr: addr}
 }
 
-// logger returns the logger for b. The caller holds b.mu, which is locked before the parent's.
+// logger returns the logger for b. The caller must hold b.mu, which is always locked before the parent's mutex.
 func (b *BackEnd) logger() *slog.Logger {
 	if b.parent == nil {
 		return b.log

@@ -13,7 +13,7 @@ import (
 	"github.com/kzfast/kzfast/internal/util/unixsock"
 )
 
-// ErrUnknownName is for a backend whose host name has no address.
+// ErrUnknownName means that the host name of a backend does not resolve to any address.
 var ErrUnknownName = errors.New("its host name has no address")
 
 // Unavailable is the error for a client that cannot be served now, although the backends may be healthy. It leads to a
@@ -26,10 +26,10 @@ func (u Unavailable) Error() string { return string(u) }
 // ErrNoneFree means that a client has timed out waiting for a backend that is at its connection or rate limit.
 const ErrNoneFree = Unavailable("it is at its connection or rate limit")
 
-// ErrRetried is for a request that goes to another backend because of the status of its response.
+// ErrRetried means that a request is retried at another backend because of the status of its response.
 const ErrRetried = Unavailable("it has responded with a status of kz:connect.retry.status")
 
-// ErrBackedUp means that a client has waited in vain while connects or handshakes to an overloaded backend were throttled.
+// ErrBackedUp means that a client has timed out while connects or handshakes to an overloaded backend were throttled.
 const ErrBackedUp = Unavailable("it does not accept connections as fast as clients arrive")
 
 // Exhausted reports whether err means that this machine has run out of ports, file descriptors or memory. The backend may

@@ -14,8 +14,8 @@ import (
 	"time"
 )
 
-// ErrNoHandshake is for a backend that closes the connection during the TLS
-// handshake, as some do that speak no TLS.
+// ErrNoHandshake means that a backend has closed the connection during the TLS handshake. Some servers that do not
+// speak TLS react that way.
 var ErrNoHandshake = errors.New("it closed the connection during the TLS handshake: does it speak TLS there?")
 
 // alerts explains the TLS alerts with which a backend may reject our handshake (RFC 8446 §6.2).
@@ -33,7 +33,7 @@ var alerts = map[tls.AlertError]string{
 	116: "it asks for a client certificate: the keystore has none that fits",
 }
 
-// tlsReason says why a TLS connection failed; "" when err is something else.
+// tlsReason explains a failed TLS handshake to operators. It returns "" if err is not a TLS error that it recognizes.
 func tlsReason(err error) string {
 	if notPinned, ok := errors.AsType[NotPinnedError](err); ok {
 		return notPinned.Error()
