@@ -9,14 +9,15 @@ import (
 	"github.com/kzfast/kzfast/internal/upstream/outage"
 )
 
-// ErrBusy is returned by [Lease.Acquire] when the client should wait for an endpoint.
+// ErrBusy is returned by [Lease.Acquire] when no endpoint is free now, and the client should wait for one.
 var ErrBusy = errors.New("no endpoint is free")
 
-// ErrDrained is the error of a client that comes while all backends are drained.
+// ErrDrained is returned for a client that arrives while all backends are drained.
 const ErrDrained = outage.Unavailable("all backends are drained")
 
-// Acquire releases what the lease holds, and takes a slot on the best endpoint that it has not tried. The error is
-// [ErrBusy] if the client should [Admission.Wait]. Any other error is final, and is that of the last attempt if there was one.
+// Acquire releases whatever the lease holds, and takes a connection slot on the best endpoint that the client has not
+// tried. It returns [ErrBusy] if the client should queue with [Admission.Wait]. Any other error is final: it is the
+// error of the last connection attempt, if there was one.
 func (l *Lease) Acquire() error {
 	l.Release()
 	l.pool.health.noteClient()
@@ -32,7 +33,7 @@ func (l *Lease) Acquire() error {
 	return l.takeSlot()
 }
 
-// AcquireContext is Acquire for a goroutine that may block: it waits until the deadline or the end of ctx.
+// AcquireContext is like Acquire, but blocks until an endpoint is free, the deadline passes or ctx is done.
 func (l *Lease) AcquireContext(ctx context.Context, deadline time.Time) error {
 	err := l.Acquire()
 	if !errors.Is(err, ErrBusy) {
@@ -88,7 +89,8 @@ func (l *Lease) policy() Policy {
 	}
 }
 
-// takeSlot picks an endpoint and reserves a slot there, without regard to the wait queue. The lease must hold nothing.
+// takeSlot picks an endpoint and reserves a connection slot there, even if other clients are queued. The lease must not
+// hold a slot or a connection.
 func (l *Lease) takeSlot() error {
 	a := l.Admission()
 	if r := l.retry; r != nil {
@@ -117,7 +119,7 @@ func (l *Lease) takeSlot() error {
 			return l.retry.err
 		case !c.endpoint.reserve(l):
 			continue
-		case c.isPinned(): // it takes no turn from new clients
+		case c.isPinned(): // a sticky client does not advance the round robin
 			if c.endpoint.Drained() {
 				c.endpoint.pinnedRequests.Add(1)
 			}

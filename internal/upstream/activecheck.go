@@ -10,17 +10,19 @@ import (
 	"github.com/kzfast/kzfast/internal/util/unixsock"
 )
 
-// ErrUnhealthy is the error of a client that comes while all backends fail their active checks; see Options.RefuseUnhealthy.
+// ErrUnhealthy is returned for a client that arrives while all backends fail their active health checks; see
+// Options.RefuseUnhealthy.
 const ErrUnhealthy = outage.Unavailable("all backends fail their health checks")
 
-// A BadResponse is the error of a probe that the server has responded to, but not with success.
+// A BadResponse is the error of a health probe to which the server has sent an unsuccessful response.
 type BadResponse string
 
 // Error returns what was wrong with the response to the health probe.
 func (r BadResponse) Error() string { return string(r) }
 
-// A checkFailure records why an endpoint fails its active health check. Only a successful probe clears it, since a server
-// may keep serving clients while its health URL asks for none. Both routing and status reports read it. It is immutable.
+// A checkFailure records why an endpoint fails its active health check. Only a successful probe clears it, since a
+// server may keep serving clients while its health URL asks to be taken out of rotation. Both routing and status
+// reports read it. It is immutable.
 type checkFailure struct {
 	err   error // the error of the latest probe
 	since time.Time
@@ -32,7 +34,7 @@ func (f *checkFailure) hasConnected() bool {
 	return errors.As(f.err, &bad) || errors.Is(f.err, ErrNoResponse)
 }
 
-// recordCheck stores the result of an active check, and logs a change.
+// recordCheck stores the result of an active health check of e, and logs when e starts or stops failing.
 func (p *Pool) recordCheck(e *Endpoint, err error) {
 	before := e.failure.Load()
 	about := []any{"backend", e.Backend.Stats.Figures().URI, "addr", unixsock.Format(e.Addr)}
@@ -91,7 +93,7 @@ func (b *Backend) Figures() outage.Figures {
 	return f
 }
 
-// Untested reports whether the backend is new, and is kept from clients until its first active check has passed.
+// Untested reports whether the backend is new, and is avoided until its first active health check has finished.
 func (b *Backend) Untested() bool {
 	if b.pool == nil {
 		return false
@@ -103,10 +105,10 @@ func (b *Backend) Untested() bool {
 // refuses reports whether the pool must not use e even when no other endpoint is left.
 func (p *Pool) refuses(e *Endpoint) bool { return p.o.RefuseUnhealthy && e.failure.Load() != nil }
 
-// Options.ProbeFailures and Options.ProbePasses say how many active checks in a row it takes to change the state of an
-// endpoint. They apply only to what the checks have found. A client's failed connection still takes an endpoint out at
-// once, and one passed check then brings it back, unless a check has failed in between. The first check of a new endpoint
-// decides alone.
+// Options.ProbeFailures and Options.ProbePasses say how many consecutive active health checks it takes to change the
+// state of an endpoint. These thresholds apply only to the results of checks. A client's failed connection still marks
+// an endpoint down at once, and one passed check then marks it up again, unless a check has failed in between. The
+// first check of a new endpoint takes effect regardless of the thresholds.
 
 // countStreak counts the result of a probe of e. It returns the length of the streak if that is still too short to change
 // the state of e, and 0 if the result takes effect.
@@ -127,8 +129,9 @@ func (h *healthChecker) countStreak(e *Endpoint, err error) (streak int) {
 	return s.streak
 }
 
-// recordBelowThreshold schedules the next check of e after one that has left its state alone, and returns why e has not
-// passed. The result stays out of the statistics, which would raise or end an alarm.
+// recordBelowThreshold handles a health check whose result does not change the state of e yet, because too few
+// consecutive checks agree. It schedules the next check, and returns why e has not passed. The result is left out of
+// the statistics, where it would raise or clear an alarm.
 func (h *healthChecker) recordBelowThreshold(e *Endpoint, r probeResult, streak int) error {
 	p, s := h.pool(), &e.probe
 	h.mu.Lock()

@@ -10,44 +10,44 @@ import (
 	"github.com/kzfast/kzfast/internal/util/runclock"
 )
 
-// An Admission decides when the client of a [Lease] may proceed to a backend, while the lease says to which one. It
-// makes the client wait in the pool's queue for a free slot, for room in a listen queue (pacing.go), for the limit on
-// unanswered handshakes (handshakes.go), or for a backend that accepts connections again (hold.go). It also tells the
-// queue of clients that give up (stall.go).
+// An Admission decides when the client of a [Lease] may proceed to a backend, while the lease says to which backend. It
+// makes the client wait in the pool's queue for a free connection slot, for room in a listen queue (pacing.go), for the
+// limit on unanswered handshakes (handshakes.go), or for a backend that accepts connections again (hold.go). It also
+// reports clients that give up to the queue (stall.go).
 //
 // Like an [Attempt], it is a temporary value. Its state is allocated only for a client that waits, fails or sends a
-// handshake, and is freed when the backend has accepted that client, so an idle connection does not pay for it.
+// handshake, and is freed when the backend has accepted that client, so it adds no memory to an idle connection.
 type Admission struct{ lease *Lease }
 
-// Admission returns the admission of the lease's client. It is valid until the lease is moved.
+// Admission returns the admission control for the lease's client. The result is valid until the lease is moved.
 func (l *Lease) Admission() Admission { return Admission{l} }
 
 // An admissionState holds the waits and reservations of an [Admission] until its client is connected.
 type admissionState struct {
-	deadline time.Time // set by the first wait; later waits do not extend it
+	deadline time.Time // when waiting for a backend times out; set by the first wait, and not extended by later ones
 	waiter   *waiter   // non-nil while the client is in the wait queue
 
 	pacedSince time.Time     // when the client first met a full listen queue; zero if it has not
 	place      *pacing.Pacer // the connect limiter at which the next dial has a reservation, or nil
 	placedAt   time.Time
-	chosen     *Endpoint     // the endpoint among whose waiters a throttled client counts, or nil
+	chosen     *Endpoint     // the endpoint for which a throttled client is counted as waiting, or nil
 	awaits     *pacing.Pacer // the connect limiter for which the client waits, if only one endpoint will do
 	heldBy     *Endpoint     // the endpoint at whose handshake limit a sticky client waits, or nil
 
 	requestState
 }
 
-// A requestState is the part of an [admissionState] that lasts until the response.
+// A requestState is the part of an [admissionState] that is needed until the backend has responded.
 type requestState struct {
-	repeats   int  // how often the first bytes were dropped and sent again
+	repeats   int  // how often the backend has dropped the client's first bytes, so that they were resent
 	hasClosed bool // the TCP client has sent a FIN after a long wait
 	isOverdue bool // the wait for a backend has timed out once, and was extended to deliver a closed client's data
 	isRequest bool // the lease of a proxy service is for an HTTP request
 
 	isOnHold  bool      // the client waits for an endpoint to accept connections; see hold.go
-	holdUntil time.Time // when it fails instead, on the clock of package runclock; zero if it was never on hold
+	holdUntil time.Time // when that wait times out, on the clock of package runclock; zero if the client was never on hold
 
-	// These fields serve the limit on unanswered handshakes; see handshakes.go.
+	// These fields are used by the limit on unanswered handshakes; see handshakes.go.
 	client       netip.Addr
 	handshake    *pacing.Handshake
 	isHandshake  bool
@@ -61,7 +61,7 @@ func (r *requestState) isNeededUntilResponse(wasRejected bool) bool {
 	return r.repeats > 0 || r.isHandshake || wasRejected
 }
 
-// forever is the wait of a client whose timeout is switched off.
+// forever is the timeout that is used for a client without a deadline.
 const forever = 100 * 365 * 24 * time.Hour
 
 // Wait joins the wait queue after Acquire has returned [ErrBusy]. It later calls done with the result of acquiring, or
@@ -112,13 +112,14 @@ func (a Admission) newWaiter(deadline time.Time) *waiter {
 	return w
 }
 
-// IsWaiting reports whether the lease has joined the wait queue, and has not been told the result.
+// IsWaiting reports whether the client has joined the wait queue, and has not yet received the result of its wait.
 func (a Admission) IsWaiting() bool { return a.lease.retry != nil && a.lease.retry.waiter != nil }
 
 // HasWaited reports whether the client has been in the wait queue, and has no connection yet.
 func (a Admission) HasWaited() bool { return a.lease.retry != nil && !a.lease.retry.deadline.IsZero() }
 
-// endAttempt reports the first outcome of a dequeued client to the wait queue; later calls do nothing.
+// endAttempt tells the wait queue how the dial of a client that has just left the queue has ended. Only the first call
+// has an effect.
 func (a Admission) endAttempt(o outcome) {
 	l := a.lease
 	if l.dequeued {

@@ -20,7 +20,7 @@ type Caller interface {
 	// Dial opens the connection that [Lease.DialInfo] describes. The caller reports the result with [Lease.Connected] or
 	// [Attempt.Fail].
 	Dial()
-	// MayRetry is told of a failure, and reports whether another endpoint may be tried.
+	// MayRetry is called after a failed dial, and reports whether another endpoint may be tried.
 	MayRetry(err error) bool
 	// OnUnserved is called when the attempt has finally failed with err, so that the service can reject the client.
 	OnUnserved(err error)
@@ -90,9 +90,9 @@ const (
 	ClientRejected                 // the endpoint works, but not for this client; see [Lease.Skip]
 )
 
-// Fail records that the dial failed with err, and tries the next endpoint if the caller allows it. Two cases do not count
-// as failures: after a drop by a full listen queue the client waits for its turn, and with Options.Redials the same
-// endpoint is dialed again.
+// Fail records that the dial failed with err, and tries the next endpoint if the caller allows it. Two cases do not
+// count as failures: if a full listen queue has dropped the connection, the client is queued, and with Options.Redials
+// the same endpoint is dialed again.
 func (a Attempt) Fail(f Failure, err error) {
 	if l := a.Lease; l.Admission().releaseIfDropped(err) {
 		a.Wait()
@@ -119,7 +119,7 @@ func (a Attempt) Fail(f Failure, err error) {
 		return
 	}
 	err = a.Lease.Acquire()
-	if err != nil && isStalled { // with nowhere else to go, the client may as well wait
+	if err != nil && isStalled { // no other endpoint is left, so let the client wait for the stalled one
 		a.Lease.retry.err, err = nil, ErrBusy
 	}
 	a.Continue(err)
@@ -135,7 +135,7 @@ func (l *Lease) DialInfo(direct session.Path) session.DialInfo {
 	return session.DialInfo{Addr: l.endpoint.Addr, Path: direct, Pacing: l.Admission().ticket()}
 }
 
-// A DialFunc connects the endpoint of a lease for a goroutine that may block.
+// A DialFunc connects to the endpoint of a lease. It may block.
 type DialFunc func(ctx context.Context, l *Lease) (net.Conn, error)
 
 // Connect blocks until it has connected an HTTP request to a backend. It picks an endpoint, waiting until the deadline if

@@ -20,7 +20,8 @@ import (
 // Stats counts the connections and failures of a backend, and logs its outages.
 type Stats = outage.BackEnd
 
-// A ProbeFunc reports whether the server at addr would serve a client. It may block until ctx ends.
+// A ProbeFunc is a health check. It returns nil if the server at addr would serve a client, and may block until ctx is
+// done.
 type ProbeFunc func(ctx context.Context, addr netip.AddrPort) error
 
 // ErrNoResponse is the error of a probe that has connected, but has timed out waiting for the response.
@@ -37,7 +38,7 @@ type Backend struct {
 	Datagrams bool // the backend speaks UDP, where a successful probe proves nothing
 	HTTP      bool // the backend speaks HTTP, so its latency is the time to a response rather than to a connection
 
-	*BackendState     // [New] looks it up by URI, unless it is set
+	*BackendState     // if nil, [New] finds the state by the backend's URI
 	Index         int // the position in [Pool.Backends]; set by [New]
 
 	pool    *Pool // nil for a broadcast source, which dials the gateway and so is in no pool
@@ -82,9 +83,9 @@ func (b *Backend) Leases() iter.Seq2[netip.AddrPort, int] {
 // canVerify reports whether a probe can tell if the backend works.
 func (b *Backend) canVerify() bool { return b.Probe != nil && !b.Datagrams }
 
-// Check probes the addresses of the backend at once, for the doctor command, except those that are drained. It returns
-// the errors of those that cannot be reached, and an error for the backend if none can. An inconclusive result is no
-// error. Failures are counted, so that the health checker follows them up.
+// Check probes all addresses of the backend in parallel, except drained ones, for the doctor command. It returns an
+// error for each unreachable address, and an error for the backend if all are unreachable. An inconclusive probe is not
+// an error. Failures are added to the statistics, so that the health checker follows them up.
 func (b *Backend) Check(ctx context.Context, timeout time.Duration) (failures map[netip.AddrPort]error, err error) {
 	if !b.canVerify() {
 		return nil, nil
@@ -118,12 +119,13 @@ func (b *Backend) Check(ctx context.Context, timeout time.Duration) (failures ma
 	return failures, err
 }
 
-// Recheck probes the backend at once, whatever its backoff, and waits until an endpoint is up, all have failed, or ctx
-// ends. Probes that outlast ctx still count. It returns nil if the backend is up then, or if no probe can tell.
+// Recheck probes the backend immediately, ignoring its backoff. It waits until an endpoint is up, all have failed, or
+// ctx is done. Probes that finish later are still recorded. It returns nil if the backend is up, or if it cannot be
+// checked by a probe.
 func (b *Backend) Recheck(ctx context.Context) error { return b.recheck(ctx, b.endpoints(), b.Up) }
 
-// Recheck probes this address at once, whatever its backoff, and waits for the result until ctx ends. It returns nil if the
-// address is up, or if no probe can tell.
+// Recheck probes this address immediately, ignoring its backoff, and waits for the result until ctx is done. It returns
+// nil if the address is up, or if it cannot be checked by a probe.
 func (e *Endpoint) Recheck(ctx context.Context) error {
 	return e.Backend.recheck(ctx, []*Endpoint{e}, e.Up)
 }

@@ -19,7 +19,7 @@ type Health struct {
 	Clients   ClientOutcome // what happens to clients while the backend is down
 }
 
-// A ClientOutcome is what becomes of the clients that are sent to a backend which is down.
+// A ClientOutcome says what happens to clients that are sent to a backend that is down.
 type ClientOutcome uint8
 
 // The outcomes for clients. Accepted and Served occur only at a backend that is down because it fails its active health
@@ -32,7 +32,7 @@ const (
 
 // A history holds the recent successes and failures of a backend or an endpoint, and the [Health] derived from them.
 type history struct {
-	mu              sync.Mutex           // guards what follows
+	mu              sync.Mutex           // guards the fields below
 	window          outage.HealthHistory // the last minute's samples of the counters, from which the condition is derived
 	lastUsed        time.Time            // when a client or a probe was last seen; zero before the first evaluation
 	excusedUntil    time.Time
@@ -62,8 +62,8 @@ func (h *history) current() Health {
 	return h.health
 }
 
-// Excuse keeps failures out of the backend's condition until the given time, because their cause lies elsewhere, such
-// as a reverse tunnel that is missing and has its own alarm.
+// Excuse suppresses the backend's alarm until the given time, by ignoring its failures. It is for failures whose cause
+// lies elsewhere, such as a missing reverse tunnel that has its own alarm.
 func (b *Backend) Excuse(until time.Time) {
 	b.history.mu.Lock()
 	defer b.history.mu.Unlock()
@@ -102,8 +102,8 @@ func (h *history) confirmFailure(now time.Time) {
 	h.window.AddProbe(now, false)
 }
 
-// followAddresses sets h.superseded if the backend has recently lost an address and all its current ones are healthy. Its
-// recent failures are then attributed to the lost address.
+// followAddresses sets h.superseded if an address of the backend has recently left the DNS and all current ones are
+// healthy. The backend's recent failures are then attributed to the former address.
 func (h *history) followAddresses(now time.Time, current []*Endpoint, hasRetired bool) {
 	allWell := len(current) > 0 && !slices.ContainsFunc(current, func(e *Endpoint) bool { return e.Health().Condition != "" })
 	h.mu.Lock()
@@ -121,7 +121,7 @@ func (h *history) evaluate(now time.Time, b *Backend, hasAddress bool, counts *S
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	stats, totals := counts.Figures(), counts.Totals(b.HTTP)
-	if failure != nil && !now.After(failure.since) { // the caller read the clock first, but this sample is the later one
+	if failure != nil && !now.After(failure.since) { // the check failed after the caller read the clock
 		now = failure.since.Add(1)
 	}
 	if now.Before(h.excusedUntil) {
@@ -144,14 +144,14 @@ func (h *history) evaluate(now time.Time, b *Backend, hasAddress bool, counts *S
 	if !b.canVerify() {
 		return noRequest
 	}
-	checker, reproducible := &b.pool.health, stats.Reproducible // a probe would meet the last error too
+	checker, reproducible := &b.pool.health, stats.Reproducible // a probe would get the last error too
 	isOwnLimit := stats.Error == outage.ErrNoneFree.Error()
 	switch {
 	case h.window.Fails() && reproducible, // one failure may be transient, and the next client may be hours away
 		stats.ErrorAt.After(h.lastUsed) && !isOwnLimit, // the backend has closed connections, and no client has tried it since
 		checker.probesWhenIdle() && now.Sub(h.lastUsed) >= idleInterval:
 		return checkHealth
-	case b.HTTP && h.window.Late(): // the server may be slow, or the requests long polls
+	case b.HTTP && h.window.Late(): // a probe can tell a slow server from long polls
 		return checkLatency
 	}
 	return noRequest
@@ -163,7 +163,7 @@ func (h *history) summarize(now time.Time, lastError string, isHTTP bool) Health
 		return Health{Condition: outage.Down, Since: h.unresolvedSince, Reason: outage.ErrUnknownName.Error()}
 	}
 	condition, since := h.window.Judge(now, isHTTP)
-	if h.superseded && condition != outage.Down { // Down needs no such reset, since the first success ends it
+	if h.superseded && condition != outage.Down { // Down needs no reset, since the first success clears it
 		condition, since = "", time.Time{}
 	}
 	health := Health{Condition: condition, Since: since, Reason: lastError}
@@ -176,7 +176,8 @@ func (h *history) summarize(now time.Time, lastError string, isHTTP bool) Health
 	return health
 }
 
-// describe returns the health of a backend that fails its active check. It is down, even if it still serves clients.
+// describe returns the health of a backend that fails its active health check. Such a backend counts as down, even if
+// it still serves clients.
 func (h *history) describe(f *checkFailure, isHTTP bool) Health {
 	health := Health{Condition: outage.Down, Since: f.since, Reason: outage.Reason(f.err)}
 	switch last := h.window.Latest(f.since); {

@@ -29,7 +29,8 @@ type CookieOptions struct {
 	HTTPOnly    bool
 	SameSite    http.SameSite // 0 means None for a Secure cookie, and otherwise no attribute
 	Partitioned bool
-	// Keys are secrets, newest first. The first encrypts, and all decrypt. Without any, the name serves as the key.
+	// Keys are the secrets for the cookie's value, newest first. The first one encrypts, and all are tried for
+	// decryption. If there are none, the key is derived from the cookie's name alone.
 	Keys [][]byte
 }
 
@@ -78,13 +79,13 @@ func NewCookie(o CookieOptions) *Cookie {
 	for _, secret := range secrets {
 		mac := hmac.New(sha256.New, secret)
 		mac.Write([]byte("kz-sticky-cookie-1 " + o.Name))
-		block, _ := aes.NewCipher(mac.Sum(nil)) // it fails only for other key sizes
+		block, _ := aes.NewCipher(mac.Sum(nil)) // cannot fail, since the key has 32 bytes
 		c.ciphers = append(c.ciphers, block)
 	}
 	return c
 }
 
-// HasName reports whether name is that of c.
+// HasName reports whether name is the name of the sticky cookie. It is false if c is nil.
 func (c *Cookie) HasName(name []byte) bool { return c != nil && string(name) == c.o.Name }
 
 // IsSetBy reports whether the response header f sets a cookie with the name of c, which would overwrite it.
@@ -96,7 +97,7 @@ func (c *Cookie) IsSetBy(f http1.Field) bool {
 	return c.HasName(name)
 }
 
-// header returns the value of a Set-Cookie header with v.
+// header returns the value of a Set-Cookie header that sets the cookie to v.
 func (c *Cookie) header(v cookieValue, overTLS bool) []byte {
 	o := &c.o
 	cookie := http.Cookie{
@@ -118,7 +119,7 @@ func (c *Cookie) seal(v cookieValue) string {
 	return session.StickyCookiePrefix + hex.EncodeToString(block)
 }
 
-// open reports false unless text was sealed with one of the keys.
+// open decrypts a cookie value. It reports false unless text was encrypted with one of the keys.
 func (c *Cookie) open(text []byte) (v cookieValue, ok bool) {
 	if !session.IsStickyCookie(text) {
 		return v, false
@@ -168,10 +169,10 @@ func (c *Cookie) coversPath(path []byte) bool {
 	return own == "" || hasPrefix && (len(rest) == 0 || rest[0] == '/' || own[len(own)-1] == '/')
 }
 
-// canAge reports whether a valid cookie may have to be set again although its backend is the same.
+// canAge reports whether a valid cookie may ever need a refresh, because it has a TTL or keys are being rotated.
 func (c *Cookie) canAge() bool { return c.o.TTL > 0 || len(c.ciphers) > 1 }
 
-// isDue reports whether v has to be set again, because its key is being retired or half its lifetime has passed.
+// isDue reports whether the cookie v should be refreshed, because it uses an old key or half its TTL has passed.
 func (c *Cookie) isDue(v cookieValue) bool {
 	return v.hasOldKey || c.o.TTL > 0 && time.Since(time.Unix(int64(v.issued), 0)) > c.o.TTL/2
 }
@@ -183,8 +184,9 @@ func splitSetCookie(setCookie []byte) (name, value, attributes []byte) {
 	return bytes.TrimSpace(name), bytes.TrimSpace(value), setCookie[len(pair):]
 }
 
-// With Options.Cookie, the pool's policy places a new client, and the gateway's own cookie then pins it to that
-// endpoint. A pinned client stays by the rules of the policy Hash. Once it has to move, the pool's policy places it again.
+// With Options.Cookie, the pool's policy picks the endpoint for a new client, and the gateway's own cookie then pins
+// the client there. A pinned client keeps its endpoint under the same rules as with the policy Hash. When it has to
+// move, the pool's policy picks again.
 
 // RequestOf returns the routing parameters for the request c from the client at addr.
 func (p *Pool) RequestOf(addr netip.Addr, c *session.Request) (r Request) {
@@ -197,8 +199,8 @@ func (p *Pool) RequestOf(addr netip.Addr, c *session.Request) (r Request) {
 	return r
 }
 
-// cookieOf returns the client's cookie, or the zero value. Of several, the newest that names one of the pool's endpoints
-// counts: the others are left over from another Path or Domain, or belong to another service.
+// cookieOf returns the client's sticky cookie, or the zero value. If there are several, it returns the newest one that
+// names an endpoint of the pool. The others are left over from another Path or Domain, or belong to another service.
 func (p *Pool) cookieOf(c *session.Request) (best cookieValue) {
 	for v := range p.o.Cookie.values(c.Fields) {
 		if best.endpoint == 0 || p.hasEndpoint(v.endpoint) && (v.issued > best.issued || !p.hasEndpoint(best.endpoint)) {
@@ -212,15 +214,18 @@ func (p *Pool) hasEndpoint(id uint64) bool {
 	return slices.ContainsFunc(p.current().candidates, func(e *Endpoint) bool { return e.id == id })
 }
 
-// A CookieRequest is what [Lease.IssueCookie] has to know of a request.
+// A CookieRequest holds the properties of a request from which [Lease.IssueCookie] decides whether to set the sticky
+// cookie.
 type CookieRequest struct {
 	OverTLS bool
-	IsDue   bool // the client's cookie is set again even if its backend stays the same
-	// IsOutsidePath says that a browser has withheld the cookie if it has one, so a new one could move its session.
+	IsDue   bool // the client's cookie needs a refresh, even if its backend stays the same
+	// IsOutsidePath is true if the request is outside the cookie's Path. A browser does not send the cookie then, so
+	// setting a new one could overwrite it and move the client's session.
 	IsOutsidePath bool
 }
 
-// CookieRequestOf returns what to remember of c until its response. The pool must have a cookie.
+// CookieRequestOf returns the properties of the request c that [Lease.IssueCookie] needs when the response arrives. The
+// pool must have a sticky cookie.
 func (p *Pool) CookieRequestOf(c *session.Request) CookieRequest {
 	cookie := p.o.Cookie
 	return CookieRequest{
@@ -230,8 +235,8 @@ func (p *Pool) CookieRequestOf(c *session.Request) CookieRequest {
 	}
 }
 
-// IssueCookie pins the client to the leased endpoint, and returns the value of the Set-Cookie header that says so. It
-// returns nil if the pool has no cookie, or if the request needs none.
+// IssueCookie pins the client to the leased endpoint, and returns the value of the Set-Cookie header for that. It
+// returns nil if the pool has no sticky cookie, or if the response need not set it.
 func (l *Lease) IssueCookie(r CookieRequest) []byte {
 	c := l.pool.o.Cookie
 	if c == nil || r.IsOutsidePath || l.pin == l.endpoint.id && !r.IsDue {
@@ -251,7 +256,7 @@ func (p *Pool) searchPinned(r *resolution, l *Lease) (c choice, stays bool) {
 	return c, c.best.isPinned()
 }
 
-// isPinned reports whether the candidate has the client's session.
+// isPinned reports whether the candidate is the endpoint of the client's sticky session.
 func (c *candidate) isPinned() bool {
 	return c.endpoint != nil && (c.tier == pinned || c.tier == pinnedDown)
 }

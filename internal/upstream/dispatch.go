@@ -16,14 +16,14 @@ import (
 const (
 	// minTimerDelay keeps a high rate limit from firing the timer for every client.
 	minTimerDelay = time.Millisecond
-	// rateTimerDelay has the timer fire twice in each rateBurst, so that a late one loses none of the rate.
+	// rateTimerDelay makes the queue's timer fire twice per rateBurst, so that a late timer does not lower the rate.
 	rateTimerDelay = rateBurst / 2
 	// waveInterval is how long throttled WebSocket handshakes are served newest first after a client has timed out. It is long,
 	// because the clients of a reconnect storm arrive and time out in waves.
 	waveInterval = 15 * time.Second
 )
 
-// dispatch serves the waiters that can be served. With an empty queue it costs one atomic load.
+// dispatch assigns endpoints to as many queued clients as possible. With an empty queue it costs one atomic load.
 func (q *waitQueue) dispatch() {
 	if q.length.Load() > 0 {
 		q.mu.Lock()
@@ -44,8 +44,8 @@ type serving struct {
 	isTimer bool          // also try the oldest clients at a handshake limit, which a long wait lets them bypass
 }
 
-// cursor returns an iterator over the waiters of n that s selects. It runs oldest first, or newest first if the wait is long
-// and clients are timing out. Held lock: mu.
+// cursor returns an iterator over the waiters of n that s selects. It runs oldest first, or newest first if the wait is
+// long and clients are timing out. The caller must hold q.mu.
 func (q *waitQueue) cursor(n *lane, s serving) cursor {
 	switch {
 	case n.first() == nil, s.first != nil && s.first.lane != n:
@@ -79,7 +79,7 @@ func (q *waitQueue) serveAndUnlock(s serving) {
 			cursors[i], misses = cursor{}, misses+1
 		}
 	}
-	if s.isTimer { // a client that has been held back for long may pass, whatever the order of its lane
+	if s.isTimer { // clients that have waited long bypass the handshake limit, even if their lane is served newest first
 		oldest := cursor{q.lanes[heldBackLane].waiters.Front(), (*list.Element).Next}
 		for w := q.serveNext(&oldest, nil); w != nil; w = q.serveNext(&oldest, nil) {
 			served = append(served, w)
@@ -104,7 +104,8 @@ func (q *waitQueue) serveAndUnlock(s serving) {
 	}
 }
 
-// serveNext removes and returns the next waiter at c that gets an endpoint or a final error, or nil. Held lock: mu.
+// serveNext advances c to the next waiter that gets an endpoint or a final error, removes it from the queue and returns
+// it. It returns nil if there is none. The caller must hold q.mu.
 func (q *waitQueue) serveNext(c *cursor, room *pacing.Pacer) *waiter {
 	var full []*Endpoint // endpoints found at their handshake limit, whose other sticky clients are skipped
 	for w := c.next(); w != nil && q.connecting < initialWindow+q.growth; w = c.next() {
@@ -125,7 +126,7 @@ func (q *waitQueue) serveNext(c *cursor, room *pacing.Pacer) *waiter {
 		w.recount()
 		switch lane := q.laneOf(&w.lease); {
 		case !errors.Is(w.err, ErrBusy):
-			if w.err == nil && w.lease.retry.place == nil && !w.lease.Admission().isHeldBack() { // else the endpoint's pacer limits it
+			if w.err == nil && w.lease.retry.place == nil && !w.lease.Admission().isHeldBack() { // otherwise the endpoint's pacer limits this dial
 				w.lease.dequeued = true
 				q.connecting++
 			}
@@ -149,7 +150,7 @@ func (q *waitQueue) mayServeOthers(blocked *waiter) bool {
 	p := blocked.lease.pool
 	isRelaying := p.isRelayEngaged() && p.relays.since.Load() != nil
 	switch {
-	case !p.IsActive(), isRelaying && p.hasStickyClients(), isRelaying && p.hasView(): // the others may wait for other endpoints
+	case !p.IsActive(), isRelaying && p.hasStickyClients(), isRelaying && p.hasView(): // later waiters may need other endpoints
 		return true
 	case blocked.lease.retry.isOnHold:
 		return false
@@ -185,7 +186,7 @@ func (q *waitQueue) armTimer() {
 	switch {
 	case q.timer == nil:
 		q.timer = time.AfterFunc(delay, q.onTimer)
-	case now.Before(q.due) && q.due.Before(due): // a pending timer is never put off
+	case now.Before(q.due) && q.due.Before(due): // never postpone a pending timer
 		return
 	default:
 		q.timer.Reset(delay)

@@ -2,7 +2,7 @@
 //
 // A [Pool] has one [Backend] for each <connect> of the service, and one [Endpoint] for each address that the name of a
 // backend resolves to. A client holds a [Lease] on an endpoint for as long as it uses it, and its [Admission] decides
-// when it may dial. An [Attempt] gets it that lease and a connection, for every kind of service:
+// when it may dial. An [Attempt] acquires the lease and connects the client, for every kind of service:
 //
 //	Start ─▶ Acquire ─▶ Caller.Dial ─▶ Lease.Connected
 //	           ▲  └─▶ Wait    │
@@ -30,7 +30,7 @@
 // The files are:
 //
 //	lease.go       a client's slot and connection; acquire.go: how it gets them
-//	retry.go       what follows from a failed dial, and why one refusal behind a virtual IP is no failure
+//	retry.go       failed dials and retries, including redials behind a virtual IP
 //	admission.go   when a client may proceed
 //	policy.go      which endpoint a client gets
 //	sticky.go      how a client is recognized, for sticky sessions
@@ -38,28 +38,28 @@
 //	view.go        how the WebSockets of an http.proxy share its pool
 //	queue.go       clients that wait for a free endpoint; waiter.go: one of them
 //	dispatch.go    how they are served; lane.go: how requests and WebSockets take turns
-//	stall.go       what the queue learns from clients that give up
-//	pacing.go      how connections are limited to what a listen queue takes
+//	stall.go       how the queue reacts to clients that time out
+//	pacing.go      how connections are limited to what a listen queue can hold
 //	handshakes.go  how handshakes are limited to what a backend answers in time
-//	status.go      what follows from a 5xx response, and when a request is sent again
+//	status.go      5xx responses, and when a request is resent
 //	healthstate.go the states of an endpoint, and their transitions
-//	health.go      which endpoints are probed; schedule.go: when; probe.go: what follows from the result
-//	slowstart.go   how an endpoint that returns gets its share of the requests
+//	health.go      which endpoints are probed; schedule.go: when; probe.go: how a result is applied
+//	slowstart.go   slow start for an endpoint that has recovered
 //	hold.go        clients that wait while every endpoint refuses connections
 //	activecheck.go the result of an active check, and how many in a row change a state
 //	resolution.go  which addresses the backends have, and how a client follows one that moves
 //	omitted.go     sticky sessions on addresses that a DNS answer omits
-//	lastresort.go  what follows when a client reaches an endpoint that is down
+//	lastresort.go  the use of endpoints that are down when no other is left
 //	relay.go       how clients reach a backend through another member; relaytable.go: for how long
 //	condition.go   the summary of a backend's recent past that alarms report; it does not affect routing
-//	replicas.go    which addresses are servers of their own, and who reports a failure
+//	replicas.go    which addresses count as separate servers, and where a failure is logged
 //	traffic.go     the latency and errors of each endpoint
 //	drain.go       what an operator has taken out of rotation, and which sessions stay
 //	state.go       what outlasts a reload, and how leases move to the next pool
-//	snapshot.go    what a new process inherits
+//	snapshot.go    the state that is saved across a binary upgrade
 //
-// Every gateway of a cluster (a member) has its own pools. They share only the drains of backends, and hash
-// clients alike.
+// Every gateway of a cluster (a member) has its own pools, with its own health states, limits and statistics. Members
+// share the drains of backends, tell each other which addresses they can relay to, and hash clients the same way.
 //
 // The package opens no connections itself: callers dial, and supply the probe. Acquiring and releasing a lease neither
 // locks nor allocates unless it is for a handshake, an attempt fails, clients are waiting, or the client is the first

@@ -8,16 +8,16 @@ import (
 
 // A Drain takes a backend, or one of its addresses, out of rotation. Existing leases are not affected.
 type Drain struct {
-	// PinsEnd is the deadline after which sticky sessions have to move too; see Options.DrainKeepsSessions. Zero means no
-	// deadline.
+	// PinsEnd is the deadline after which sticky sessions have to leave the drained backend too; see
+	// Options.DrainKeepsSessions. Zero means no deadline.
 	PinsEnd time.Time
 }
 
 // Drains are the drains of one backend, by address. The zero address stands for the whole backend.
 type Drains map[netip.AddrPort]Drain
 
-// SetDrains replaces the drains of the backend, and reports whether they have changed. They may name addresses that
-// the backend does not have yet. An endpoint that returns gets a slow start. The caller must not change the map later.
+// SetDrains replaces the drains of the backend, and reports whether they have changed. They may name addresses that the
+// backend does not have yet. An endpoint whose drain ends gets a slow start. The caller must not change the map later.
 func (b *Backend) SetDrains(drains Drains) (changed bool) {
 	if maps.Equal(drains, b.currentDrains()) {
 		return false

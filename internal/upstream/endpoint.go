@@ -29,10 +29,10 @@ type endpointState struct {
 	state     atomicEnum[healthState] // changed only by apply
 	downSince atomic.Int64            // when the endpoint last went down, in monotonic nanoseconds
 	turn      atomic.Uint64           // the round-robin counter: the endpoint with the lowest is next, and each pick adds turnUnit/weight
-	slowStart atomic.Int64            // when its slow start began, in monotonic nanoseconds; 0 outside of one
+	slowStart atomic.Int64            // when the endpoint's slow start began, in monotonic nanoseconds; 0 if none is in progress
 	nextLease atomic.Int64            // when the rate limit allows the next lease, in monotonic nanoseconds
 
-	longLivedTurn atomic.Uint64 // the counter of longLivedRoundRobin
+	longLivedTurn atomic.Uint64 // the same as turn, for the policy longLivedRoundRobin
 	nextViewLease atomic.Int64  // when the rate limit next admits a client of the internal WebSocket proxy, if limited separately
 
 	lastDrained atomic.Int64 // when the endpoint was last seen both drained and missing from DNS, in Unix nanoseconds
@@ -50,7 +50,7 @@ type endpointState struct {
 }
 
 const (
-	// rateBurst is how far leases may run ahead of the rate limit. It makes up for timers that fire late.
+	// rateBurst is the burst that the rate limit allows, as a duration. It compensates for timers that fire late.
 	rateBurst = 100 * time.Millisecond
 	// turnUnit is how far each pick advances the round-robin counter (turn) of an endpoint of weight 1. It is
 	// large enough for the highest weight to advance the counter too.
@@ -82,8 +82,8 @@ func (e *Endpoint) addLeases(delta int64) {
 // [View].
 func (e *Endpoint) ViewLeases() int { return slots(e.leases.Load()).framed() }
 
-// ReserveIdle counts one more idle keep-alive connection to e. It reports false, and counts nothing, if e has limit of them
-// already.
+// ReserveIdle counts one more idle keep-alive connection to e. If e already has limit idle connections, it counts
+// nothing and reports false.
 func (e *Endpoint) ReserveIdle(limit int) bool {
 	fits := e.idle.Add(1) <= int64(limit)
 	if !fits {
@@ -95,14 +95,14 @@ func (e *Endpoint) ReserveIdle(limit int) bool {
 // ReleaseIdle decrements the count of idle keep-alive connections to e, when one is reused or closed.
 func (e *Endpoint) ReleaseIdle() { e.idle.Add(-1) }
 
-// isIn reports whether list has e, or the same endpoint of another pool.
+// isIn reports whether list contains e, or the endpoint that corresponds to e in another configuration's pool.
 func (e *Endpoint) isIn(list []*Endpoint) bool {
 	return slices.ContainsFunc(list, func(other *Endpoint) bool { return other.endpointState == e.endpointState })
 }
 
-// advanceTurn moves an endpoint back in a weighted round robin after a pick, as in start-time fair queuing. own is its
-// counter, and round the pool's virtual time. An endpoint that has missed turns skips ahead to round, or it would get every
-// client until it had caught up.
+// advanceTurn moves an endpoint back in a weighted round robin after a pick, as in start-time fair queuing. own is the
+// endpoint's counter, and round is the pool's virtual time. A counter that has fallen behind skips ahead to round, or
+// the endpoint would get every client until it had caught up.
 func advanceTurn(own, round *atomic.Uint64, weight float64) {
 	turn, current := own.Load(), round.Load()
 	if turn < current {

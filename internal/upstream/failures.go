@@ -16,8 +16,8 @@ import (
 // causes lists every value that [errorWord] can return.
 var causes = [...]string{"other", "refused", "unreachable", "dns", "lost", "timeout", "unavailable"}
 
-// Failures counts the responses with 502, 503 and 504 that a service has sent in place of a backend's. It is safe for any
-// goroutine.
+// Failures counts the 502, 503 and 504 responses that a service has generated itself, by cause. It is safe for
+// concurrent use.
 type Failures struct {
 	table atomic.Pointer[failureTable] // nil until the first failure
 }
@@ -54,7 +54,8 @@ func (f *Failures) Each(yield func(status int, cause, reason string, count uint6
 	}
 }
 
-// LogEntry describes an attempt at the leased endpoint for the access log. err is nil unless it has failed.
+// LogEntry describes a connection attempt to the leased endpoint for the access log. err is nil if the attempt
+// succeeded.
 func (l *Lease) LogEntry(elapsed time.Duration, err error) (u session.BackendUse) {
 	if err != nil {
 		u.Errors, u.Error = 1, errorWord(err)

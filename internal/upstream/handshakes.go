@@ -32,7 +32,7 @@ func (a Admission) ExpectSubrequest(client netip.Addr) {
 func (a Admission) isSubrequest() bool { return a.lease.retry != nil && a.lease.retry.isSubrequest }
 
 // ExpectHandover marks the lease as reconnecting an established WebSocket session that has lost its backend. Such
-// leases are queued separately, so that a crowd of new clients cannot starve them.
+// leases are queued separately, so that a burst of new clients cannot starve them.
 func (a Admission) ExpectHandover() { a.lease.retryState().isHandover = true }
 
 func (a Admission) isHandshake() bool { return a.lease.retry != nil && a.lease.retry.isHandshake }
@@ -108,7 +108,8 @@ func (a Admission) endHandshake() {
 	}
 }
 
-// Abandoned handshakes linger only while an endpoint is at half of its maximum or less, so that a burst still finds slots.
+// An abandoned handshake stays open only while its endpoint uses at most 1/lingerSlotsDivisor of its connection limit,
+// so that there is still room for a burst of clients.
 const lingerSlotsDivisor = 2
 
 // Abandon records that the client has disconnected after its request was sent. It reports whether the backend
@@ -124,17 +125,18 @@ func (a Admission) Abandon() (lingers bool) {
 		return false
 	}
 	a.endAttempt(abandoned)
-	maximum := l.pool.o.Maximum // scarce slots are for clients that are still there
+	maximum := l.pool.o.Maximum // save scarce slots for clients that are still connected
 	hasSpareSlots := maximum == 0 || lingerSlotsDivisor*l.endpoint.Leases() <= maximum
 	lingers = h.Abandon()
 	return lingers && hasSpareSlots
 }
 
-// awaitsResponse reports whether the backend is likely to respond to the client's handshake yet.
+// awaitsResponse reports whether the backend is still likely to respond to the client's handshake.
 func (a Admission) awaitsResponse() bool { return a.handshake() != nil && a.handshake().IsQueued() }
 
-// MayReuse reports whether the client may take an idle connection. A WebSocket never returns it, so a crowd of them
-// would leave none for requests, which would then wait behind that crowd in the backend's listen queue.
+// MayReuse reports whether the client may take an idle keep-alive connection. A WebSocket never gives the connection
+// back, so a burst of handshakes would leave none for HTTP requests, which would then wait behind those handshakes in
+// the backend's listen queue.
 func (a Admission) MayReuse() bool {
 	if a.handshake() == nil || a.isSubrequest() {
 		return true
@@ -157,8 +159,8 @@ func (a Admission) RecordFirstReplyWait(client any) {
 	}
 }
 
-// FirstMessages returns when the service's clients have timed out waiting for the reply to their first message, and after
-// how long.
+// FirstMessages returns the period in which the service's clients kept timing out on the reply to their first message,
+// and their estimated timeout.
 func (p *Pool) FirstMessages() (pacing.Period, time.Duration) { return p.firstMessages.Status() }
 
 // An abandonedHandshake handles the connection of a WebSocket handshake whose client has left, until the backend responds.
@@ -169,8 +171,8 @@ type abandonedHandshake struct {
 	head  []byte
 }
 
-// lingerInterval is how often an abandoned handshake checks that a response is still likely. Nobody waits for it, so a
-// coarse timer will do.
+// lingerInterval is how often an abandoned handshake checks that a response is still likely. No client is waiting, so a
+// coarse timer is enough.
 const lingerInterval = time.Second
 
 // Linger keeps the backend connection t open after its client has left, until the backend answers the WebSocket
@@ -206,7 +208,7 @@ func (a *abandonedHandshake) Timeout() {
 	}
 }
 
-// Drained ignores that the write buffer has emptied, since there is nothing more to send.
+// Drained does nothing, since there is nothing more to send.
 func (a *abandonedHandshake) Drained() {}
 
 // EOF aborts the connection, which the backend has closed without a response.

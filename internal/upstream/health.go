@@ -16,7 +16,7 @@ type healthChecker struct {
 	tasks  sync.WaitGroup
 	demand atomicEnum[demand]
 
-	mu          sync.Mutex // guards what follows, and the probeState of each endpoint
+	mu          sync.Mutex // guards the fields below, and the probeState of each endpoint
 	ctx         context.Context
 	cancel      context.CancelFunc
 	wakeup      chan struct{}
@@ -24,7 +24,7 @@ type healthChecker struct {
 	restored    bool      // the pool's availability was restored after a binary upgrade
 	unavailable bool      // all endpoints are down, as last reported to Options.OnAvailability
 	lastClient  time.Time // when the service was last seen to have a client
-	outageEnded int64     // when an endpoint last came up while no other was, in monotonic nanoseconds
+	outageEnded int64     // when the latest outage of all endpoints ended, in monotonic nanoseconds
 }
 
 func (h *healthChecker) pool() *Pool { return h.state.active.Load() }
@@ -39,7 +39,7 @@ func (h *healthChecker) start() {
 	unavailable := h.unavailable
 	h.mu.Unlock()
 	if notify := h.pool().o.OnAvailability; isFirst && unavailable && notify != nil {
-		notify(false) // at once, or clients would be let in for a moment
+		notify(false) // report it now, or clients would be accepted until the first probe
 	}
 	h.wakeUnlessIdle()
 }
@@ -53,7 +53,7 @@ func (h *healthChecker) stop() {
 	h.tasks.Wait()
 }
 
-// markDown takes e out of rotation because of event. Its first probe comes after delay.
+// markDown takes e out of rotation because of event, and schedules its first probe after delay.
 func (h *healthChecker) markDown(e *Endpoint, event healthEvent, delay time.Duration) {
 	if e.IsRelayed() {
 		h.state.relays.penalize(e, refusalPenalty)
@@ -92,14 +92,14 @@ func (h *healthChecker) markUp(e *Endpoint) {
 	e.beginSlowStart()
 	e.apply(recovered)
 	e.suspectedUntil.Store(0)
-	if e.lastConnect.swap(accepted) == unanswered { // the dials that still hang may time out before the kernel repeats their SYN
+	if e.lastConnect.swap(accepted) == unanswered { // keep dials that still hang from marking e down again when they time out
 		e.noteConnected()
 	}
 	h.state.noteRoutingChange()
 	h.changed()
 }
 
-// changed tells the checker and the waiters that the health of an endpoint has changed.
+// changed wakes the health checker and rechecks the wait queue after the health of an endpoint has changed.
 func (h *healthChecker) changed() {
 	h.wake()
 	h.state.queue.dispatch()
@@ -132,14 +132,15 @@ func (h *healthChecker) wake() {
 	}
 }
 
-// wakeUnlessIdle is wake, but starts no goroutine that would end at once. A start or a reload may have thousands of pools.
+// wakeUnlessIdle is like wake, but starts no goroutine if there is nothing to probe. That matters because a
+// configuration may have thousands of pools.
 func (h *healthChecker) wakeUnlessIdle() {
 	if !h.isIdle() {
 		h.wake()
 	}
 }
 
-// isIdle reports whether the goroutine is not running, and would have nothing to probe or report.
+// isIdle reports whether the checker's goroutine is not running, and would have nothing to probe or report.
 func (h *healthChecker) isIdle() bool {
 	r := h.pool().current()
 	h.mu.Lock()
@@ -170,7 +171,7 @@ func (h *healthChecker) run() {
 // gatherEvents sleeps briefly in a large pool, to batch wake-ups. Otherwise each finished probe would cause a scan of all
 // endpoints, which takes quadratic time.
 func (h *healthChecker) gatherEvents() {
-	const perEndpoint = 20 * time.Microsecond // far longer than the scan of one, so that scans take little of a core
+	const perEndpoint = 20 * time.Microsecond // far longer than scanning one endpoint takes, so that scans use little CPU
 	if n := len(h.pool().resolved.Load().candidates); n >= minIndexed {
 		select {
 		case <-h.ctx.Done():
@@ -190,7 +191,7 @@ func (h *healthChecker) reportAvailability() {
 	h.mu.Lock()
 	was := h.unavailable
 	switch {
-	case !p.IsActive(): // the reload wakes the goroutine again
+	case !p.IsActive(): // a reload is in progress, and will wake the checker again
 	case slices.ContainsFunc(endpoints, func(e *Endpoint) bool { return !e.isDown() && !h.isUntested(e) }):
 		h.unavailable = false
 	case !slices.ContainsFunc(endpoints, func(e *Endpoint) bool { return !e.state.load().isConfirmed() }):
@@ -203,7 +204,7 @@ func (h *healthChecker) reportAvailability() {
 	}
 }
 
-// resetAvailability has the pool count as available until probes show otherwise.
+// resetAvailability makes the pool count as available until probes show otherwise.
 func (h *healthChecker) resetAvailability() {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -213,7 +214,7 @@ func (h *healthChecker) resetAvailability() {
 // isUntested reports whether e counts as up only because nothing is known about it yet.
 func (h *healthChecker) isUntested(e *Endpoint) bool { return !h.restored && e.probe.last.IsZero() }
 
-// probesWhenIdle reports whether the health of the pool must be known while no clients come.
+// probesWhenIdle reports whether the pool's endpoints must be probed even while the service has no clients.
 func (h *healthChecker) probesWhenIdle() bool {
 	return h.pool().o.OnAvailability != nil || h.pool().monitored.Load()
 }

@@ -8,18 +8,19 @@ import (
 	"github.com/kzfast/kzfast/internal/util/monotonic"
 )
 
-// A healthState says whether an endpoint is in rotation, and if not, on what evidence. All states but stateUp are down.
+// A healthState says whether an endpoint is in rotation, and if not, why. Every state except stateUp means that it is
+// down.
 //
-// Two other facts can hold in any state, and so are not part of it: the [connectResult], and the deadline
-// suspectedUntil, which passes without an event.
+// Two related values are stored separately, because they are independent of the state: the latest [connectResult], and
+// the deadline suspectedUntil, which expires without an event.
 type healthState uint32
 
 const (
 	stateUp                 healthState = iota
-	stateFailed                         // a connection has failed, and no probe has since
+	stateFailed                         // a connection has failed, but no probe has confirmed that yet
 	stateDeclining                      // the server is reachable, but has rejected a handshake or is shutting down
 	stateConfirmed                      // a probe has failed
-	stateConfirmedDeclining             // a probe has failed, but the server has since declined a client
+	stateConfirmedDeclining             // a probe has failed, but the server has since been reached and has rejected a client
 	numHealthStates
 )
 
@@ -50,7 +51,7 @@ func (s healthState) isConfirmed() bool { return s == stateConfirmed || s == sta
 // isDeclining reports whether the endpoint is down although its server can be reached.
 func (s healthState) isDeclining() bool { return s == stateDeclining || s == stateConfirmedDeclining }
 
-// An atomicEnum holds a value of an enumeration. It is safe for any goroutine.
+// An atomicEnum is an atomic value of an enumeration type.
 type atomicEnum[T ~uint32] struct{ value atomic.Uint32 }
 
 func (a *atomicEnum[T]) load() T       { return T(a.value.Load()) }
@@ -82,17 +83,17 @@ func (e *Endpoint) apply(event healthEvent) (wentDown bool) {
 	}
 }
 
-// A connectResult is how the latest connect to an endpoint, by a client or a probe, has ended.
+// A connectResult is the result of the latest TCP connect to an endpoint, by a client or a probe.
 type connectResult uint32
 
 const (
-	accepted    connectResult = iota // the connection was established, whatever came of it
+	accepted    connectResult = iota // the connection was established, even if it failed later
 	refused                          // nothing listens at the address
 	unreachable                      // the network has reported an error
-	unanswered                       // the connect has timed out, or is a test for silence that is still pending
+	unanswered                       // the connect has timed out, or a probe by markIfUnreachable is still pending
 )
 
-// connectResultOf returns what the error of a client's attempt or of a probe says about its connect.
+// connectResultOf derives the result of the TCP connect from the error of a client's dial or of a probe.
 func connectResultOf(err error) connectResult {
 	switch {
 	case isConnectTimeout(err):

@@ -8,23 +8,23 @@ import (
 // failing. Nothing of its request has been sent, so any request can wait. It does not dial meanwhile: the health checker
 // probes the endpoints for all clients on hold, and the queue serves them once one accepts connections.
 
-// maxOnHold bounds the clients that a service has on hold, since each takes a file descriptor and a buffer. Further
-// clients fail at once.
+// maxOnHold limits how many clients of a service may wait for a backend that refuses connections, since each takes a
+// file descriptor and a buffer. Further clients fail at once.
 const maxOnHold = 10_000
 
-// isClosed reports whether e is down, and has not accepted its latest connection.
+// isClosed reports whether e is down, and the latest TCP connect to it has failed.
 func (e *Endpoint) isClosed() bool { return e.isDown() && e.lastConnect.load() != accepted }
 
 func (r *retryState) wasOnHold() bool { return r != nil && !r.holdUntil.IsZero() }
 
-// holdsOutFor reports whether the client has been put on hold, and must not dial e until that accepts connections
-// again.
+// holdsOutFor reports whether the client is waiting for a backend to come back (Options.RetryDuration), and must not
+// dial e because e still accepts no connections.
 func (a Admission) holdsOutFor(e *Endpoint) bool {
 	return a.lease.retry.wasOnHold() && a.lease.pool.o.RetryDuration > 0 && e.isClosed()
 }
 
-// putOnHold is called when no endpoint is left. It reports whether the client should wait for one to accept
-// connections.
+// putOnHold is called when the client has no endpoint left to try. It reports whether the client should wait for one to
+// accept connections again (Options.RetryDuration), and if so, prepares the lease for that wait.
 func (a Admission) putOnHold() bool {
 	l := a.lease
 	if l.pool.o.RetryDuration == 0 || l.rejected {
@@ -46,9 +46,9 @@ func (a Admission) putOnHold() bool {
 	return true
 }
 
-// isRefusedEverywhere reports whether no endpoint accepts connections, which includes a name without an address, but
-// not a pool that is drained. With ignoresSkipped, an endpoint that the client has avoided for a resend counts as
-// closed.
+// isRefusedEverywhere reports whether no endpoint accepts connections. It is true if the backends have no addresses,
+// but false if all are drained. With ignoresSkipped, an endpoint that the client avoids for a resend counts as not
+// accepting connections.
 func (a Admission) isRefusedEverywhere(ignoresSkipped bool) bool {
 	endpoints := a.lease.pool.Endpoints()
 	hasClosed := len(endpoints) == 0
@@ -64,8 +64,8 @@ func (a Admission) isRefusedEverywhere(ignoresSkipped bool) bool {
 	return hasClosed
 }
 
-// hasNoRoomOnHold reports whether w must fail because too many clients are on hold. If so, it sets w's error.
-// Held lock: mu.
+// hasNoRoomOnHold reports whether w must fail because maxOnHold clients already wait for a backend to come back. If so,
+// it sets w's error. The caller must hold q.mu.
 func (q *waitQueue) hasNoRoomOnHold(w *waiter) bool {
 	if !w.lease.retry.isOnHold || q.lanes[onHoldLane].waiters.Len() < maxOnHold {
 		return false

@@ -7,10 +7,10 @@ import (
 	"sync/atomic"
 )
 
-// minIndexed is the number of endpoints from which an index is faster than a scan.
+// minIndexed is the smallest number of endpoints for which an index is faster than a linear scan.
 const minIndexed = 32
 
-// An index lets a large pool pick an endpoint without scanning them all. It never changes the result.
+// An index lets a large pool pick an endpoint without scanning them all. The pick is the same as that of a scan.
 type index struct {
 	ids       []uint64         // the ID of each entry of resolution.candidates
 	byID      map[uint64][]int // the positions in ids of each ID; several backends may have the same address
@@ -24,7 +24,7 @@ func newIndex(r *resolution, policy Policy) *index {
 		return nil
 	}
 	if policy == Hash {
-		policy = LeastConnections // for new sessions
+		policy = LeastConnections // the policy for clients without a session
 	}
 	x := &index{byID: make(map[uint64][]int, len(r.candidates)), ranking: newRanking(r.endpoints, policy)}
 	for i, e := range r.candidates {
@@ -88,7 +88,7 @@ func (r *resolution) listedAt(b *Backend, addr netip.AddrPort) *Endpoint {
 	return nil
 }
 
-// An endpointKey identifies an endpoint across the pools of a service.
+// An endpointKey identifies an endpoint across reloads.
 type endpointKey struct {
 	backend *BackendState
 	addr    netip.AddrPort
@@ -125,7 +125,7 @@ func (s *Set) add(e *Endpoint) {
 	}
 }
 
-// Has reports whether s has e, or the same endpoint of another pool.
+// Has reports whether s contains e, or the endpoint that corresponds to e in another configuration's pool.
 func (s Set) Has(e *Endpoint) bool {
 	if s.states == nil {
 		return e.isIn(s.list)
@@ -137,11 +137,12 @@ func (s Set) hasAll(list []*Endpoint) bool {
 	return !slices.ContainsFunc(list, func(e *Endpoint) bool { return !s.Has(e) })
 }
 
-// A ranking is a tournament tree over the listed endpoints of a large pool, for all policies but Hash. Each node names the
-// endpoint with the lowest bound below it, so a search can skip every subtree that cannot win.
+// A ranking is a tournament tree over the listed endpoints of a large pool, for all policies but Hash. Each node names
+// the endpoint with the lowest bound in its subtree, so a search can skip every subtree that cannot win.
 //
-// It takes no lock. Whoever writes a value computes it again afterwards, so the tree is exact whenever no update is in
-// progress. A search that overlaps with one may settle for a runner-up, but judges each endpoint by its real state.
+// The tree is lock-free. A writer recomputes each value after storing it, so the tree is exact whenever no update is in
+// progress. A search that overlaps with an update may return the second-best endpoint, but always checks the current
+// state of the endpoints that it considers.
 type ranking struct {
 	policy    Policy
 	endpoints []*Endpoint
@@ -230,8 +231,8 @@ func (t *ranking) beats(i int32, score, tieBreak uint64, index int32) bool {
 	return i < index
 }
 
-// hasPrimary reports whether some endpoint is healthy, has room and is no backup. Without one, searching the tree is no
-// faster than a scan.
+// hasPrimary reports whether some endpoint is healthy, is below its connection limit and is not a backup. Without such
+// an endpoint, searching the tree is no faster than a scan.
 func (t *ranking) hasPrimary() bool { return t.bounds[t.winners[1].Load()].score.Load() != unavailable }
 
 // search offers c each endpoint under the tree node top that could beat c's best so far: first the subtree's best endpoint,

@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// A lane is the part of a [waitQueue] for one kind of client, in the order of their deadlines. The lanes take turns, so
-// that a page does not wait behind a storm of WebSockets. Its methods need the lock of the queue.
+// A lane is the part of a [waitQueue] for one kind of client, sorted by deadline. The lanes are served in turn, so that
+// an HTTP request does not wait behind a storm of WebSocket handshakes. Callers of its methods must hold waitQueue.mu.
 type lane struct {
 	waiters list.List // of *waiter
 	framed  int       // the number of waiters that come from a proxy service rather than an http.proxy
@@ -16,10 +16,10 @@ type lane struct {
 const (
 	requestLane   = iota // HTTP requests and TCP connections
 	handshakeLane        // WebSocket handshakes
-	heldBackLane         // WebSockets that have met a limit on unanswered handshakes, which may not apply to the others
+	heldBackLane         // handshakes delayed by a limit on unanswered ones, which may not apply to those in handshakeLane
 	handoverLane         // established sessions that need a new backend; they cannot retry, so new clients must not overtake them
 	onHoldLane           // clients that every endpoint has refused
-	overdueLane          // the data of closed clients, which is served when no other client waits
+	overdueLane          // closed TCP clients with undelivered data, which are served only when no other client waits
 	numLanes
 )
 
@@ -39,10 +39,10 @@ func (q *waitQueue) laneOf(l *Lease) *lane {
 	return &q.lanes[requestLane]
 }
 
-// insert adds w at the place for its deadline.
+// insert adds w to the lane, in the order of deadlines.
 func (n *lane) insert(w *waiter) {
 	isLater := func(e *list.Element) bool { return waiterAt(e).deadline().After(w.deadline()) }
-	// A new client belongs at the back, and one whose connection was dropped near the front.
+	// Search from both ends: a new client belongs at the back, and one whose connection was dropped near the front.
 	for front, back := n.waiters.Front(), n.waiters.Back(); w.element == nil; {
 		switch {
 		case back == nil:
@@ -90,14 +90,14 @@ func waiterAt(e *list.Element) *waiter {
 	return e.Value.(*waiter)
 }
 
-// A cursor walks a lane, from which the waiter that it has just returned may be removed.
+// A cursor iterates over the waiters of a lane. The waiter that it returned last may be removed from the lane.
 type cursor struct {
 	at   *list.Element
 	step func(*list.Element) *list.Element
 }
 
-// next returns the next waiter, or nil at the end. It also stops at a waiter that a configuration reload has yet to
-// re-admit, so that nobody overtakes it.
+// next returns the next waiter, or nil at the end. It also stops at a waiter that has yet to be checked against a
+// reloaded configuration, so that no other client overtakes that waiter.
 func (c *cursor) next() *waiter {
 	w := waiterAt(c.at)
 	if w == nil || w.awaitsReview() {
@@ -107,7 +107,7 @@ func (c *cursor) next() *waiter {
 	return w
 }
 
-// all yields each waiter, which may then be removed.
+// all yields every queued client. The caller may remove the waiter that was just yielded.
 func (q *waitQueue) all() iter.Seq[*waiter] {
 	return func(yield func(*waiter) bool) {
 		for i := range q.lanes {

@@ -7,14 +7,14 @@ import (
 	"github.com/kzfast/kzfast/internal/util/monotonic"
 )
 
-// After a total outage, all endpoints are probed again at most once per retestTime. Sticky clients stay with their endpoint
-// for that long, which covers a probe with a TLS handshake, or the 300 ms of a TCP probe.
+// retestTime is the minimum time between two rounds of probes after an outage of all endpoints. Sticky clients stay
+// with their endpoint during a round. It is long enough for a probe with a TLS handshake, or the 300 ms of a TCP probe.
 const retestTime = time.Second
 
 // onLastResort records that a client has connected to e although e is down.
 //
-// Without active checks, that marks e up. With them only a probe may, or e would count as the only healthy endpoint
-// and get every client.
+// Without active health checks, that marks e up. With them, only a probe may mark it up, or e would count as the only
+// healthy endpoint and get every client.
 func (p *Pool) onLastResort(e *Endpoint) {
 	p.retestIfAllDown()
 	if !p.o.ActiveChecks {
@@ -63,10 +63,10 @@ func (a Admission) waitsForLastResort() bool {
 	if l.healthyOnly {
 		return false
 	}
-	if a.isPaced() || a.isHeldBack() { // the pacer fills up only while the backend takes connections
+	if a.isPaced() || a.isHeldBack() { // clients are throttled only while the backend accepts connections
 		return true
 	}
-	if l.retry.wasOnHold() { // it considers only endpoints that accept connections again
+	if l.retry.wasOnHold() { // such a client considers only endpoints that accept connections again
 		return true
 	}
 	// Waiting helps only with active health checks, where an endpoint that is down may still serve clients and free their slots.
@@ -84,9 +84,9 @@ func (d DroppedProbe) Error() string { return d.Err.Error() }
 // Unwrap returns the underlying connection error.
 func (d DroppedProbe) Unwrap() error { return d.Err }
 
-// toleratesProbe reports whether e stays in rotation although its probe has failed with err. The last usable endpoint
-// survives a [DroppedProbe]. Otherwise clients with Request.HealthyOnly would wait in vain for a running backend whose
-// probes never pass.
+// toleratesProbe reports whether e stays in rotation although its probe has failed with err. That is the case if err is
+// a [DroppedProbe] and e is the last usable endpoint. Otherwise clients with Request.HealthyOnly would time out waiting
+// for a running backend whose probes never pass.
 func (p *Pool) toleratesProbe(e *Endpoint, err error) bool {
 	_, isDropped := errors.AsType[DroppedProbe](err)
 	takesClients := func(other *Endpoint) bool { return other.InRotation() && !other.Drained() }

@@ -5,13 +5,14 @@ import (
 	"time"
 )
 
-// A Lease is one client's claim on an endpoint: a place in the wait queue, then a slot that counts against the
-// endpoint's limits, and a connection that counts in the backend's gauge. [Lease.Release] gives up whichever of these it
-// holds. Its [Admission] decides when the client may proceed. A lease belongs to one goroutine or event loop, and may be moved unless it is waiting.
+// A Lease tracks one client's use of a backend: first its position in the wait queue, then a slot that counts against
+// the endpoint's limits, and a connection that counts in the backend's statistics. [Lease.Release] gives up whichever
+// of these it holds. Its [Admission] decides when the client may proceed. A lease belongs to one goroutine or event
+// loop, and may be moved in memory unless it is waiting.
 type Lease struct {
 	pool     *Pool
 	endpoint *Endpoint   // the endpoint that was acquired last
-	retry    *retryState // nil until an attempt fails or the client waits
+	retry    *retryState // nil until an attempt fails, or the client waits or sends a handshake
 
 	// These are the fields of the Request, stored inline to avoid padding.
 	key, pin                        uint64
@@ -43,7 +44,7 @@ func (l *Lease) Endpoint() *Endpoint { return l.endpoint }
 // Backend returns the backend that was last picked for the client. It panics if none has been.
 func (l *Lease) Backend() *Backend { return l.endpoint.Backend }
 
-// Connected records that the endpoint was reached, and how long that took.
+// Connected records a successful connection to the leased endpoint, which took elapsed to establish.
 func (l *Lease) Connected(elapsed time.Duration) {
 	l.endpoint.noteConnected()
 	l.endpoint.pacer.Served(elapsed)
@@ -68,7 +69,7 @@ func (l *Lease) restoreAt(e *Endpoint) {
 	l.holdConn()
 }
 
-// Reuse takes over the connection of an idle lease on the same endpoint.
+// Reuse transfers the keep-alive connection of the lease idle to l. Both must be for the same endpoint.
 func (l *Lease) Reuse(idle *Lease) {
 	idle.hasConn = false
 	l.holdConn()
@@ -89,7 +90,8 @@ func (l *Lease) holdConn() {
 	l.Admission().endAttempt(succeeded)
 }
 
-// Idle releases the slot but keeps the connection, as for HTTP keep-alive. Another lease may [Lease.Reuse] it.
+// Idle releases the connection slot but keeps the connection, as for HTTP keep-alive. Another lease may take the
+// connection with [Lease.Reuse].
 func (l *Lease) Idle() {
 	if !l.hasSlot {
 		return

@@ -12,7 +12,7 @@ import (
 // high 32 bits. One compare-and-swap can then enforce either a shared or a separate maximum.
 type slots int64
 
-// framedShift is the position of the second count.
+// framedShift is the bit offset in [slots] of the count of leases with Request.Framed.
 const framedShift = 32
 
 func (s slots) all() int    { return int(int32(s)) }
@@ -71,7 +71,8 @@ func (a Admission) IsHeldByLimit() bool {
 	return slices.ContainsFunc(l.pool.Endpoints(), func(e *Endpoint) bool { return !e.isDown() && e.isAtLimit(l) })
 }
 
-// reserve counts l against the limits. It fails if another goroutine has taken the last slot.
+// reserve counts l against e's limits on connections, handshakes, concurrent connects and rate. It reports false if one
+// of the first three has been reached since the pick.
 func (e *Endpoint) reserve(l *Lease) bool {
 	a := l.Admission()
 	for {
@@ -101,9 +102,9 @@ func (e *Endpoint) reserve(l *Lease) bool {
 // search runs on an event loop, under the lock of the queue.
 const maxPromiseSearch = 1024
 
-// PromiseSlot reports whether closing the connection of l would unblock a client that is queued at the endpoint's connection
-// limit. If so, the caller must release the lease soon. That client is marked until then, so that only one session is
-// evicted for it.
+// PromiseSlot reports whether closing the connection of l would unblock a client that is queued at the endpoint's
+// connection limit. If so, the caller must release the lease soon. The queued client is marked until then, so that only
+// one session is evicted for it.
 func (l *Lease) PromiseSlot() bool {
 	if !l.hasSlot || !l.hasConn || l.pool.Waiting() == 0 {
 		return false
@@ -136,7 +137,7 @@ func (l *Lease) endPromise() {
 	l.retry.promisedTo = nil
 }
 
-// needsSlotOf reports whether w waits at a connection limit that the slot of holder counts against.
+// needsSlotOf reports whether w is queued at a connection limit, and could use the slot that holder occupies.
 func (w *waiter) needsSlotOf(holder *Lease) bool {
 	l := &w.lease
 	p, e := l.pool, holder.endpoint

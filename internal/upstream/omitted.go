@@ -15,20 +15,22 @@ import (
 // A client that is pinned to an omitted address may always use it, since its session is there. A client whose key only
 // hashes to it may be new, and uses it only while the DNS answers seem to be partial.
 
-// MaxDNSRetention is how long the resolver remembers an omitted address. A live address is in some answer by then.
+// MaxDNSRetention is how long the resolver remembers an address that DNS answers omit. An address that is still in
+// service has appeared in some answer by then.
 const MaxDNSRetention = 10 * time.Minute
 
 // deadTime is how long an address that is down keeps its alarm while it is missing from DNS answers that seem incomplete.
 // After several answers without it, it has more likely been removed.
 const deadTime = 2 * time.Minute
 
-// addresses returns what the latest DNS answer for b lists, and what it omits. Entries may repeat, and the first counts.
+// addresses returns the addresses in the latest DNS answer for b, and those that only earlier answers had. An address
+// may occur more than once; its first occurrence counts.
 func (p *Pool) addresses(b *Backend) ([]netip.AddrPort, []resolver.Omitted) {
 	if p.o.Resolver == nil || b.Index >= len(p.o.Hosts) {
 		return b.Addrs(), nil
 	}
 	host := p.o.Hosts[b.Index]
-	before := p.o.Resolver.Omitted(host) // a lookup may end between the calls, and no address must be missed
+	before := p.o.Resolver.Omitted(host) // read before and after, so that a concurrent lookup cannot hide an address
 	listed := b.Addrs()
 	return listed, slices.DeleteFunc(slices.Concat(p.o.Resolver.Omitted(host), before), p.hasForgotten)
 }
@@ -71,10 +73,10 @@ func (r *resolution) addOmitted(b *Backend, port uint16, omitted []resolver.Omit
 	}
 }
 
-// isListed reports whether the latest DNS answer has the candidate with index i.
+// isListed reports whether r.candidates[i] is in the latest DNS answer.
 func (r *resolution) isListed(i int) bool { return i < len(r.endpoints) }
 
-// offers reports whether l may use the candidate with index i. One that DNS no longer lists is only for sticky clients.
+// offers reports whether l may use r.candidates[i]. An endpoint that DNS no longer lists is only for sticky clients.
 func (r *resolution) offers(i int, l *Lease, policy Policy) bool {
 	if r.isListed(i) {
 		return true
@@ -86,7 +88,7 @@ func (r *resolution) offers(i int, l *Lease, policy Policy) bool {
 	return l.pin == e.id || i < len(r.endpoints)+len(r.omitted)
 }
 
-// changesOmitted reports whether an endpoint has been omitted, dropped or listed again since old.
+// changesOmitted reports whether r differs from old in the endpoints that DNS no longer lists.
 func (r *resolution) changesOmitted(old *resolution) bool {
 	return !slices.Equal(r.omitted, old.omitted) || !slices.Equal(r.removed, old.removed) || !slices.Equal(r.failed, old.failed)
 }

@@ -14,10 +14,10 @@ import (
 )
 
 // Each endpoint has a [pacing.Pacer], which limits concurrent connects (the window) while the backend's listen queue
-// overflows. A lease ignores that limit until it has to dial, since a request may find an idle connection. It becomes
-// "paced" once it finds a window full or its connect is dropped. It then takes an endpoint whose window has room, or else
-// waits in the pool's queue. But an endpoint that fails every client at once always has room, so while the pool has one, the
-// lease waits for the endpoint first picked for it.
+// overflows. A lease ignores that limit until it has to dial, since a request may find an idle connection. The lease
+// becomes "paced" once it finds a window full or its connect is dropped. It then takes an endpoint whose window has
+// room, or else waits in the pool's queue. But an endpoint that fails every client at once always has room. So while
+// the pool has such an endpoint, the lease waits for the endpoint that was first picked for it.
 
 // isPaced reports whether the client has run into an overflowing listen queue, and so must obey each endpoint's limit
 // on concurrent connects.
@@ -30,7 +30,7 @@ func (a Admission) beginPacing(since time.Time) {
 		l.retryState().pacedSince = since
 		l.pool.queue.hasPaced.Store(true)
 	}
-	if policy := l.policy(); policy != InOrder && policy != Hash { // those pick the same endpoint again anyway
+	if policy := l.policy(); policy != InOrder && policy != Hash { // these two policies pick the same endpoint again anyway
 		l.retry.chosen = l.endpoint
 	}
 }
@@ -100,7 +100,7 @@ func (a Admission) awaitsWindow(e *Endpoint, policy Policy) bool {
 	return policy == Hash
 }
 
-// fitsUnderMaximum reports whether the client fits under the maximum of e, together with the clients that already wait
+// fitsUnderMaximum reports whether e's connection limit has room for the client, counting the clients that already wait
 // for e. Without pacing each of those would hold a slot for a dial that hangs, and the next client would get a standby.
 func (a Admission) fitsUnderMaximum(e *Endpoint) bool {
 	l := a.lease
@@ -111,8 +111,8 @@ func (a Admission) fitsUnderMaximum(e *Endpoint) bool {
 	return isCounted || !l.isAtMaximum(slots(e.leases.Load()+e.waiters.Load()))
 }
 
-// waitInOrder records that the client waits for e and counts against its maximum. If e is nil, it takes any endpoint
-// with room.
+// waitInOrder records that the client waits for e and counts against e's connection limit. If e is nil, the client
+// takes any endpoint with room.
 func (a Admission) waitInOrder(e *Endpoint) {
 	l := a.lease
 	if l.retry == nil || l.pool.o.Maximum == 0 {
@@ -196,8 +196,8 @@ func (a Admission) releaseIfDropped(err error) bool {
 	return ok
 }
 
-// A host counts as alive if it has acknowledged a packet within aliveWithin. Keepalive probes go out once a second,
-// so that allows for a lost one and a late sample.
+// aliveWithin is how recently a host must have acknowledged a packet to count as alive. TCP keepalive probes are sent
+// once a second, so this allows for one lost probe and a late sample.
 const aliveWithin = 3 * time.Second
 
 // isStalled reports whether err is the connect timeout of a paced client at a backend whose host is alive: its process
@@ -300,7 +300,7 @@ func (p *Pool) HasQueuedHandshakes() bool {
 }
 
 // rejects reports whether the throttled client w must fail rather than wait, because [Pool.RejectPaced] is preparing a
-// rollback. If so, it sets w's error. Held lock: mu.
+// rollback. If so, it sets w's error. The caller must hold q.mu.
 func (q *waitQueue) rejects(w *waiter) bool {
 	a := w.lease.Admission()
 	waitsForPacer := a.isPaced() || a.isHeldBack()
@@ -314,7 +314,7 @@ func (q *waitQueue) rejects(w *waiter) bool {
 // HasPaced reports whether the service has ever throttled a client's connect or handshake to protect a backend.
 func (p *Pool) HasPaced() bool { return p.queue.hasPaced.Load() }
 
-// LongestWait returns how long the first client in the wait queue has waited.
+// LongestWait returns the longest wait so far among the clients that are first in their lane of the wait queue.
 func (p *Pool) LongestWait() time.Duration {
 	p.queue.mu.Lock()
 	defer p.queue.mu.Unlock()

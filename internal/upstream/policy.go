@@ -2,15 +2,15 @@ package upstream
 
 import "math"
 
-// A Policy says which of the healthy endpoints a client gets.
+// A Policy is a load balancing algorithm. It picks one of the healthy endpoints for a client.
 type Policy uint8
 
 // The load balancing policies.
 const (
-	InOrder          Policy = iota // the first in the order of the configuration
-	LeastConnections               // the one with the fewest leases for its weight
-	RoundRobin                     // each in turn, by weight
-	Hash                           // the same one for the same client; see Sticky
+	InOrder          Policy = iota // the first endpoint in the order of the configuration
+	LeastConnections               // the endpoint with the fewest leases relative to its weight
+	RoundRobin                     // each endpoint in turn, by weight
+	Hash                           // always the same endpoint for the same client; see Sticky
 
 	// longLivedRoundRobin is RoundRobin with counters that no slow start affects; see [State.noteSlowTurn].
 	longLivedRoundRobin
@@ -20,12 +20,12 @@ const (
 type tier uint8
 
 const (
-	pinned   tier = iota // has the client's session
-	primary              // is healthy and has a positive weight
-	backup               // has the weight 0
-	untested             // awaits its first active check
+	pinned   tier = iota // the endpoint has the client's sticky session
+	primary              // the endpoint is healthy and has a positive weight
+	backup               // the endpoint has the weight 0
+	untested             // the endpoint awaits its first active health check
 	backupUntested
-	pinnedDown // has the client's session, but is down
+	pinnedDown // the endpoint has the client's sticky session, but is down
 	down
 	backupDown
 )
@@ -36,7 +36,7 @@ type candidate struct {
 	index           int // the position in resolution.candidates
 	tier            tier
 	score, tieBreak float64
-	weight          float64 // reduced during a slow start
+	weight          float64 // the backend's weight, reduced during a slow start
 }
 
 func (c *candidate) isBetter(than *candidate) bool {
@@ -65,22 +65,23 @@ func (p *Pool) pick(r *resolution, l *Lease, policy Policy) (best candidate, sho
 	return c.result()
 }
 
-// A choice is the search for one client's endpoint. The order in which it considers candidates does not matter.
+// A choice holds the state of one search for a client's best endpoint. The order in which candidates are considered
+// does not affect the result.
 type choice struct {
 	pool   *Pool
 	from   *resolution
-	lease  Lease // a copy, so that the original does not escape
+	lease  Lease // a copy, so that the original does not escape to the heap
 	policy Policy
 
 	best                  candidate
 	considered            int
-	someFull, primaryFull bool // some healthy endpoint is full; some healthy one that is no backup is full
+	someFull, primaryFull bool // whether a healthy endpoint is full, and whether one that is not a backup is
 	mayBeFreed            bool
 
 	knowsExemption, isExempt bool // the cached result of skipsSlowStart
 }
 
-// search considers all candidates that may win.
+// search finds the best endpoint for the client, and stores it in c.best. It skips candidates that cannot win.
 func (c *choice) search() {
 	switch r := c.from; {
 	case c.policy == Hash:
@@ -139,7 +140,7 @@ func (c *choice) result() (best candidate, shouldWait bool) {
 		return best, true
 	case c.policy == Hash && best.endpoint.isAtLimit(&c.lease): // a sticky client waits for its own endpoint
 		return candidate{}, best.tier < pinnedDown || a.waitsForLastResort()
-	case a.isHeldBackBy(best.endpoint): // a slow endpoint keeps its sticky clients, and is no reason to use a standby
+	case a.isHeldBackBy(best.endpoint): // a slow endpoint keeps its sticky clients, and does not cause a failover to a standby
 		if c.policy == Hash {
 			c.lease.retry.heldBy = best.endpoint
 		}
@@ -212,8 +213,8 @@ func (e *Endpoint) scores(policy Policy, weight float64) (score, tieBreak float6
 	}
 }
 
-// rendezvous returns the score of an endpoint for a key in weighted rendezvous hashing: exponentially distributed, and
-// the same each time. When an endpoint goes away, only its own clients move, and they spread over all others.
+// rendezvous returns the score of an endpoint for a key in weighted rendezvous hashing. The score is deterministic and
+// exponentially distributed. When an endpoint is removed, only its own clients move, and they spread over all others.
 func rendezvous(id, key uint64) float64 {
 	return -math.Log((float64(mix(id, key)>>11) + 0.5) / (1 << 53))
 }
@@ -233,7 +234,7 @@ type Preview struct {
 	Endpoint  *Endpoint // nil if Err or IsRelayed is set
 	Err       error     // the error that [Lease.Acquire] would return
 	IsDown    bool      // the endpoint is down, but no better one is left
-	IsRelayed bool      // the pool is cut off, and another member would connect the client
+	IsRelayed bool      // no backend is directly reachable, so another member would relay the client
 }
 
 // Preview returns what [Lease.Acquire] would pick now for r, without changing any state. It ignores pacing.

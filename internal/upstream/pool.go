@@ -17,45 +17,48 @@ type Options struct {
 	Policy  Policy
 	Sticky  Sticky  // how the policy Hash recognizes a client
 	Cookie  *Cookie // the gateway's own sticky cookie, or nil
-	Weights []int   // by backend, nil for equal weights; 0 marks a backup
-	Maximum int     // the most leases on one endpoint; 0 is unlimited
-	Rate    int     // new leases a second on one endpoint; 0 is unlimited
+	Weights []int   // the weight of each backend, or nil for equal weights; 0 marks a backup
+	Maximum int     // the maximum number of leases per endpoint; 0 is unlimited
+	Rate    int     // the maximum number of new leases per second and endpoint; 0 is unlimited
 	// Unpaced turns off the automatic limits on connects and handshakes to an overloaded endpoint.
 	Unpaced bool
 	// Handshakes limits the unanswered WebSocket handshakes at one endpoint. With 0, only the automatic limit applies.
 	Handshakes int
 	// RetryStatus lists the statuses after which a request goes to another endpoint; see [Lease.RetryElsewhere].
 	RetryStatus []int
-	// SilentFor returns how long ago the host at an address last acknowledged anything; nil if that is not known.
+	// SilentFor returns the time since the host at an address last sent a TCP acknowledgment. It may be nil.
 	SilentFor func(netip.AddrPort) time.Duration
-	// DrainKeepsSessions lets sessions that are pinned to a drained endpoint go on there; see [Drain].
+	// DrainKeepsSessions lets sticky sessions keep using a drained endpoint; see [Drain].
 	DrainKeepsSessions bool
-	// ResendOnce limits a request to two sends; see [Pool.MayResend].
+	// ResendOnce allows a failed request to be resent only once; see [Pool.MayResend].
 	ResendOnce bool
-	// Redials is how often a refused connection is dialed again before its endpoint counts as down; see retry.go.
+	// Redials is how many times a refused connection is dialed again before its endpoint is marked down; see retry.go.
 	Redials int
-	// RetryDuration is how long a client is held while every endpoint refuses connections; see hold.go.
+	// RetryDuration is how long a client waits while every endpoint refuses connections; see hold.go.
 	RetryDuration time.Duration
 
 	ActiveChecks bool // healthy endpoints are probed too, and must respond
 	// ProbeInterval is the time between probes of an endpoint that is up, and caps the backoff. 0 means 5 s, and no cap.
 	ProbeInterval time.Duration
-	ProbeTimeout  time.Duration // 0 means 10 s
-	// ProbeFailures and ProbePasses are the active checks in a row that take an endpoint out and bring it back. 0 means 1.
+	ProbeTimeout  time.Duration // the timeout of one probe; 0 means 10 s
+	// ProbeFailures and ProbePasses are the numbers of consecutive active health checks that mark an endpoint down and
+	// up. 0 means 1.
 	ProbeFailures, ProbePasses int
-	// RefuseUnhealthy keeps clients from endpoints that fail their active check even if no other is left.
+	// RefuseUnhealthy keeps clients away from endpoints that fail their active health check, even if no other endpoint
+	// is left.
 	RefuseUnhealthy bool
 	MaxBackoff      time.Duration // the longest time between probes of an endpoint that is down; 0 means 15 s
 	// OnAvailability, if set, is called when the last endpoint has gone down and when the first has come up again. It
 	// is also called at the start if none is up. It runs on the health checker's goroutine.
 	OnAvailability func(up bool)
-	// OnLimit, if set, is called when a client times out or leaves while it waits at Maximum, or else at Rate. It runs
-	// on any goroutine, and must not block.
+	// OnLimit, if set, is called when a client times out or disconnects while it is queued at a configured limit.
+	// isMaximum is true for the limit Maximum, and false for Rate. OnLimit runs on any goroutine, and must not block.
 	OnLimit func(isMaximum bool)
 
-	Resolver *resolver.Resolver // is told of endpoints that fail; may be nil
+	Resolver *resolver.Resolver // notified of failing endpoints, so that it repeats their DNS lookup; may be nil
 	Hosts    []string           // the host name of each backend, as Resolver knows it
-	// DNSRetention is how long an address that DNS omits is remembered, up to [MaxDNSRetention], which 0 stands for.
+	// DNSRetention is how long an address is remembered after DNS answers have stopped listing it. 0 means
+	// [MaxDNSRetention], which is also the upper limit.
 	DNSRetention time.Duration
 	State        *State   // the state shared with the service's earlier pools; nil creates a new one
 	Accepts      []string // the service's accept URIs; after a reload, waiting clients move to the new pool only if it has them all
@@ -73,7 +76,7 @@ type Pool struct {
 	byURI     map[string]*Backend // the backends by URI, including their URIs in p.view; nil for a single backend
 	created   time.Time
 	peers     Peers       // the cluster members that can relay connections to the backends, or nil
-	monitored atomic.Bool // endpoints are probed even while no clients come
+	monitored atomic.Bool // endpoints are probed even while the service has no clients
 
 	connectTimeout time.Duration // how long a client waits for a connect
 	isReviewing    atomic.Bool   // a reload is still checking whether this configuration admits the waiting clients
@@ -167,8 +170,8 @@ func (p *Pool) Backends() []*Backend { return p.backends }
 // Endpoints returns the current endpoints. The caller must not change the slice.
 func (p *Pool) Endpoints() []*Endpoint { return p.current().endpoints }
 
-// Lookup returns the endpoint of a backend at addr, for [Lease.AcquireAt]. If the pool has no such address or backend,
-// the endpoint is one that no policy picks, and a backend that is not configured has the Index -1.
+// Lookup returns the endpoint of the backend uri at addr, for [Lease.AcquireAt]. If the pool has no such address or
+// backend, it returns an endpoint that load balancing never picks. An unknown backend has the Index -1.
 func (p *Pool) Lookup(uri string, addr netip.AddrPort) *Endpoint {
 	b := p.backendAt(uri)
 	if b == nil {
@@ -208,8 +211,8 @@ func (p *Pool) adopt(b *Backend, addr netip.AddrPort) *Endpoint {
 	return e
 }
 
-// Healthy reports whether any endpoint is up and not drained. Without [Pool.Monitor], the result may not change until
-// a client comes.
+// Healthy reports whether any endpoint is up and not drained. Without [Pool.Monitor], the result may be stale until the
+// next client arrives.
 func (p *Pool) Healthy() bool {
 	return slices.ContainsFunc(p.Endpoints(), func(e *Endpoint) bool {
 		b := e.Backend
@@ -220,7 +223,7 @@ func (p *Pool) Healthy() bool {
 	})
 }
 
-// Monitor has the pool probe its endpoints even while no clients come, so that [Pool.Healthy] stays current.
+// Monitor makes the pool probe its endpoints even while it has no clients, so that [Pool.Healthy] stays current.
 func (p *Pool) Monitor() {
 	p.monitored.Store(true)
 	p.health.wake()

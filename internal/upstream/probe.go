@@ -21,7 +21,7 @@ const (
 // A probeResult is one finished probe.
 type probeResult struct {
 	why        probeRequest
-	generation int // the endpoint's at the start; if it has failed again meanwhile, a success does not mark it up
+	generation int // probeState.generation when the probe began; if that has changed, a success does not mark the endpoint up
 	began      time.Time
 	err        error
 }
@@ -36,8 +36,9 @@ func (h *healthChecker) probe(e *Endpoint, generation int, why probeRequest) err
 	return h.record(e, r)
 }
 
-// probeBeside runs a short probe of e beside one whose connect seems to hang. The kernel repeats a SYN ever more rarely,
-// so that one may miss a host's return by seconds. A failure does not count, since the backend may only be slow.
+// probeBeside runs a short extra probe of e while the connect of the regular probe seems to hang. The kernel
+// retransmits a SYN with exponential backoff, so the regular probe may notice a recovered host seconds late. A failure
+// of the extra probe is ignored, since the backend may only be slow.
 func (h *healthChecker) probeBeside(e *Endpoint, generation int) {
 	r := probeResult{generation: generation, began: time.Now()}
 	switch err := h.callProbe(e, min(cmp.Or(h.pool().o.ProbeTimeout, minBackoff), minBackoff)); {
@@ -73,7 +74,7 @@ func (h *healthChecker) record(e *Endpoint, r probeResult) error {
 		e.Backend.recordProbe(e, err, r.why, time.Since(r.began))
 	}
 	if err != nil && !inconclusive && p.o.ActiveChecks && p.o.Resolver != nil {
-		p.o.Resolver.Unreachable(e.Addr.Addr()) // another server may have got the address
+		p.o.Resolver.Unreachable(e.Addr.Addr()) // repeat the DNS lookup: the address may now belong to another server
 	}
 	// Only the URL of an active check has to respond in time. Any other URL may be a long poll.
 	mayBeLongPoll := errors.Is(err, ErrNoResponse) && !p.o.ActiveChecks
@@ -104,7 +105,7 @@ func (h *healthChecker) record(e *Endpoint, r probeResult) error {
 	}
 	h.mu.Unlock()
 
-	if p := h.pool(); p.o.ActiveChecks && !inconclusive { // a reload may have switched them off meanwhile
+	if p := h.pool(); p.o.ActiveChecks && !inconclusive { // a reload may have turned active checks off meanwhile
 		p.recordCheck(e, err)
 	}
 	if reachable && isCurrent {
@@ -113,8 +114,8 @@ func (h *healthChecker) record(e *Endpoint, r probeResult) error {
 	return err
 }
 
-// finish notes the end of a probe. It reports false if a client has failed meanwhile, so that markDown has scheduled the
-// next one. Held lock: healthChecker.mu.
+// finish records the end of a probe. It reports false if the result is outdated: markDown has marked the endpoint down
+// meanwhile, and has scheduled the next probe. The caller must hold healthChecker.mu.
 func (s *probeState) finish(r probeResult) (isCurrent bool) {
 	s.inFlight, s.requested, s.last = false, noRequest, time.Now()
 	return s.generation == r.generation

@@ -8,15 +8,16 @@ import (
 	"github.com/kzfast/kzfast/internal/util/overload"
 )
 
-// A waitQueue holds the clients of a service for which no endpoint is free or healthy, from all event loops, each in
-// its [lane]. Whatever may free an endpoint calls dispatch, which acquires slots for the first waiters. A timer
-// covers the rest: deadlines, rate limits and DNS changes.
+// A waitQueue holds the clients of a service for which no endpoint is free or healthy. It is shared by all event loops,
+// and has one [lane] for each kind of client. Every event that may free an endpoint calls dispatch, which acquires
+// slots for the first waiters. A timer handles deadlines, rate limits and DNS changes.
 //
-// A server that returns must not be overrun by all waiters at once, so only a window of them is connecting at any time.
-// As in TCP, each success widens the window and a failure resets it.
+// A server that has recovered must not be overrun by all waiters at once, so only a limited number of them (the window)
+// connect at the same time. As in TCP slow start, each success widens the window and a failure resets it.
 //
-// While clients give up in a long queue, the oldest would leave before they are connected, so the newest are
-// served first (see package overload). As long as clients are patient, the order stays fair however long the queue is.
+// While clients time out in a long queue, the oldest would disconnect before they are served, so the newest are served
+// first (see package overload). As long as no clients time out, the order stays first in, first out, however long the
+// queue is.
 type waitQueue struct {
 	state  *State
 	length atomic.Int64
@@ -27,10 +28,10 @@ type waitQueue struct {
 	rejectsPaced atomic.Bool              // throttled clients are rejected instead of queued; see Pool.RejectPaced
 	recovery     atomic.Pointer[recovery] // non-nil while clients are delayed because a frozen backend has just resumed
 
-	mu         sync.Mutex // guards what follows
+	mu         sync.Mutex // guards the fields below
 	lanes      [numLanes]lane
 	turn       int               // the lane that is served next
-	connecting int               // dequeued clients whose attempts have not ended
+	connecting int               // the number of clients that have left the queue and are still dialing
 	growth     int               // how many dequeued clients may connect at once in addition to initialWindow
 	patience   overload.Patience // switches to newest-first order while clients give up
 	stall      stall
@@ -43,7 +44,7 @@ type waitQueue struct {
 // traditional length of a listen queue (SOMAXCONN).
 const initialWindow = 128
 
-// An outcome is how the connection attempt of a dequeued client has ended.
+// An outcome is the result of a dial by a client that has left the wait queue.
 type outcome uint8
 
 const (

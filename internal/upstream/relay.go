@@ -34,13 +34,15 @@ type Route struct {
 	Path   session.Path // how to connect to Via
 }
 
-// ErrRelay is in the error of a relayed connection that has failed before anything was sent to the backend.
+// ErrRelay is wrapped by the error of a relayed connection that has failed before anything was sent to the backend.
 var ErrRelay = errors.New("relay through another member")
 
 const (
-	// relayAttempts is how many relays may fail for one client. If that many members fail, the backend is the likely cause.
+	// relayAttempts is how many relays through other members may fail for one client. After that many failures, the
+	// backend itself is the likely cause.
 	relayAttempts = 3
-	// relayTimeoutCost is what a timeout counts against that, so that a client waits for two at most.
+	// relayTimeoutCost is how many of the relayAttempts one timeout uses up, so that a client waits for at most two
+	// timeouts.
 	relayTimeoutCost = 2
 )
 
@@ -70,7 +72,7 @@ func (p *Pool) Reachable() []*Endpoint {
 // IsRelayed reports whether connections to e go through another member.
 func (e *Endpoint) IsRelayed() bool { return e.relay != nil }
 
-// isSameServer reports whether both are the same address of the same backend, whether direct or relayed.
+// isSameServer reports whether e and other are the same address of the same backend, whether direct or relayed.
 func (e *Endpoint) isSameServer(other *Endpoint) bool {
 	return e.id == other.id && e.Backend.BackendState == other.Backend.BackendState
 }
@@ -82,7 +84,8 @@ func (e *Endpoint) isUnreachable() bool {
 	return state != stateUp && !state.isDeclining()
 }
 
-// isCutOff reports whether the pool can reach none of the endpoints in rotation. Its names may have no address.
+// isCutOff reports whether this gateway can reach none of the pool's endpoints directly, ignoring drained ones. It is
+// also true if the backends have no addresses.
 func (p *Pool) isCutOff() bool { return p.isCutOffWithout((*Endpoint).Drained) }
 
 // isCutOffWithout reports whether all endpoints are unreachable, ignoring those that isDrained selects. If it selects all,
@@ -171,7 +174,7 @@ func (l *Lease) noteReceived() {
 	}
 }
 
-// wouldRepeat reports whether e is another path to a server that may have received the client's request.
+// wouldRepeat reports whether e is another route to a server that may already have received the client's request.
 func (r *retryState) wouldRepeat(e *Endpoint) bool {
 	return r != nil && slices.ContainsFunc(r.received, func(other *Endpoint) bool {
 		return other.isSameServer(e) && other.endpointState != e.endpointState
@@ -245,19 +248,20 @@ func (p *Pool) mayRelay(l *Lease) bool {
 	return false
 }
 
-// wasJustRefused reports whether a direct attempt has failed since the client last waited. A timeout does not count:
-// the backend may have returned since the last SYN.
+// wasJustRefused reports whether a direct connection attempt has failed since the client last waited. A timeout does
+// not count, because the backend may have recovered since the last SYN.
 func (r *retryState) wasJustRefused() bool {
 	return r != nil && len(r.failed.list) > 0 && outage.ResultOf(r.err) != outage.Timeout
 }
 
-// checkDirectPath probes all backends, looks up the names for which a peer knows another address, and serves the waiters.
+// checkDirectPath checks whether the backends are directly reachable again. It probes all of them, repeats the DNS
+// lookup of those for which another member knows a different address, and then serves the wait queue.
 func (p *Pool) checkDirectPath() {
 	ctx, cancel := runclock.WithTimeout(p.health.ctx, retestTime)
 	defer cancel()
 	var checks sync.WaitGroup
 	for _, b := range p.backends {
-		checks.Go(func() { _ = b.Recheck(ctx) }) // the result is in the state of the endpoints
+		checks.Go(func() { _ = b.Recheck(ctx) }) // Recheck stores the result in the endpoints
 		r := p.current()
 		if slices.ContainsFunc(p.peers.Routes(b), func(route Route) bool { return r.listedAt(b, route.Addr) == nil }) {
 			checks.Go(func() { b.Discover(ctx) })

@@ -11,8 +11,8 @@ import (
 // connections stay open. This file tracks those connections, for status reports, for drains, and to move their clients when
 // the relaying gateway stops.
 
-// retiredMemory is the least time for which a withdrawn route through another cluster member is remembered. That member
-// withdraws an address as soon as it is drained there, which may be before the same drain reaches this gateway.
+// retiredMemory is the minimum time for which a withdrawn route through another cluster member is remembered. That
+// member withdraws an address as soon as it is drained there, which may be before the same drain reaches this gateway.
 const retiredMemory = time.Minute
 
 // A retiredRelay is a withdrawn route through another cluster member, which gets no new clients. It keeps no configuration
@@ -25,7 +25,7 @@ type retiredRelay struct {
 
 func (e *endpointState) clients() int { return slots(e.leases.Load()).all() }
 
-// retire marks the route e as withdrawn, and remembers it for its remaining clients. Held lock: mu.
+// retire marks the route e as withdrawn, and remembers it for its remaining clients. The caller must hold t.mu.
 func (t *relayTable) retire(e *Endpoint) {
 	e.relay.retired.Store(true)
 	t.retired = append(t.retired, retiredRelay{e.endpointState, e.Backend.BackendState, time.Now()})
@@ -63,7 +63,7 @@ func (t *relayTable) clientsByMember() (clients map[netip.AddrPort]int) {
 	return clients
 }
 
-// each calls visit for every route through another cluster member, including withdrawn ones. Held lock: mu.
+// each calls visit for every route through another cluster member, including withdrawn ones. The caller must hold t.mu.
 func (t *relayTable) each(visit func(*BackendState, *endpointState)) {
 	for key, e := range t.endpoints {
 		visit(key.backend, e.endpointState)
@@ -73,7 +73,8 @@ func (t *relayTable) each(visit func(*BackendState, *endpointState)) {
 	}
 }
 
-// A RelayedAddress is an address of a backend that this member uses through other members, or has used lately.
+// A RelayedAddress describes a backend address that this gateway reaches through other members, or has reached that way
+// recently.
 type RelayedAddress struct {
 	Clients, ViewClients int  // all clients of the address, and those among them that come through a proxy service
 	InUse                bool // the address has clients, or new ones can be relayed to it

@@ -12,9 +12,11 @@ const (
 	// routeInterval is how long the list of routes through other cluster members is cached, so that a storm of clients
 	// does not rebuild it for each.
 	routeInterval = 100 * time.Millisecond
-	// refusalPenalty is how long other routes are preferred to one that was refused. Trying it again costs a round trip.
+	// refusalPenalty is how long a route through another member is avoided after a refused connection. It is short,
+	// since trying the route again costs only a round trip.
 	refusalPenalty = time.Second
-	// timeoutPenalty is the same after a timeout, where trying again costs a client seconds.
+	// timeoutPenalty is how long a route through another member is avoided after a timeout. It is long, since trying
+	// the route again may cost a client seconds.
 	timeoutPenalty = 10 * time.Second
 	// maxHoldDown caps the hold-down, the time for which relaying continues after the direct path has recovered. The hold-down
 	// is as long as the outage was, so that a flapping path gets no clients.
@@ -31,9 +33,9 @@ type relayTable struct {
 
 	connections, failures, retirements atomic.Uint64
 
-	inherited sync.Map // the set of member addresses through which connections of the previous process go
+	inherited sync.Map // the addresses of the members that relay connections inherited in a binary upgrade
 
-	mu        sync.Mutex // held to replace list; guards what follows
+	mu        sync.Mutex // held to replace list; guards the fields below
 	endpoints map[routeKey]*Endpoint
 	retired   []retiredRelay
 	recovered time.Time // when a backend became directly reachable again; zero during the outage
@@ -154,8 +156,8 @@ func (t *relayTable) onReload(hasPeers bool) {
 	}
 }
 
-// engage decides, stores and reports whether to relay through other cluster members: while no backend is directly reachable
-// (cutOff), and afterwards for as long as that outage lasted, up to maxHoldDown. Held lock: mu.
+// engage decides, stores and reports whether to relay through other cluster members: while no backend is directly
+// reachable (cutOff), and afterwards for as long as that outage lasted, up to maxHoldDown. The caller must hold t.mu.
 func (t *relayTable) engage(cutOff bool, now time.Time) bool {
 	engaged := cutOff
 	if since := t.since.Load(); cutOff || since == nil {
@@ -170,8 +172,9 @@ func (t *relayTable) engage(cutOff bool, now time.Time) bool {
 	return engaged
 }
 
-// addRoutes adds an endpoint for each route to b through another cluster member, reusing those in previous. It returns the
-// best for each address: the first that has not failed lately, or the one whose penalty ends first. Held lock: mu.
+// addRoutes adds an endpoint for each route to b through another cluster member, reusing those in previous. It returns
+// the best for each address: the first that has not failed lately, or the one whose penalty ends first. The caller must
+// hold t.mu.
 func (t *relayTable) addRoutes(b *Backend, previous map[routeKey]*Endpoint, now time.Time) (best []*Endpoint) {
 	for _, r := range b.pool.peers.Routes(b) {
 		key := routeKey{b.BackendState, r.Addr, r.Member}

@@ -16,11 +16,12 @@ func (b *Backend) Addresses() (current, retired []*Endpoint) {
 	return s.endpoints, s.retired
 }
 
-// Replicas returns the endpoints that are servers in their own right, each with its own alarms and log lines. It
-// returns nil for a backend that is one server. The caller must not change the slice.
+// Replicas returns the endpoints that count as separate servers, each with its own alarms and log lines. It returns nil
+// if the backend is a single server. The caller must not change the slice.
 //
-// A name with both address families often works in only one: the servers do not listen on the other, or this host has
-// no route for it. So a family counts only once one of its addresses has worked, and localhost is always one server.
+// A name with both IPv4 and IPv6 addresses often works in only one family: the servers do not listen on the other, or
+// this host has no route for it. So a family counts only once one of its addresses has worked, and localhost is always
+// a single server.
 func (b *Backend) Replicas() []*Endpoint {
 	if b.pool == nil {
 		return nil
@@ -59,8 +60,8 @@ func (b *Backend) Replicas() []*Endpoint {
 	return replicas
 }
 
-// isInUnusedFamily reports whether the backend has worked, but at no address of the family of e. A server on localhost
-// often listens in only one.
+// isInUnusedFamily reports whether the backend has worked only at addresses of the other IP family than e's. A server
+// on localhost often listens on only IPv4 or only IPv6.
 func (e *Endpoint) isInUnusedFamily() bool {
 	if e.hasWorked() {
 		return false
@@ -84,7 +85,7 @@ func (e *Endpoint) Up() bool { return !e.isDown() && e.stats.Up() }
 // InRotation reports whether the endpoint is not marked down.
 func (e *Endpoint) InRotation() bool { return !e.isDown() }
 
-// Untested reports whether the endpoint is kept from clients until its first active check has passed.
+// Untested reports whether the endpoint is new, and is avoided until its first active health check has finished.
 func (e *Endpoint) Untested() bool { return e.untested.Load() }
 
 // Figures returns a copy of the connection and probe statistics of this address, and whether it is up.
@@ -99,8 +100,9 @@ func (e *Endpoint) hasOther(list []*Endpoint, ok func(*Endpoint) bool) bool {
 	return slices.ContainsFunc(list, func(other *Endpoint) bool { return other.endpointState != e.endpointState && ok(other) })
 }
 
-// impact returns what a failure of e means for the endpoint and for its backend. Only one of them logs it, and a
-// backend does not fail while another replica works: the next client would end that outage at once.
+// impact returns how a failure of e is recorded in the statistics of the endpoint and of its backend. At most one of
+// them logs it. The backend begins no outage while another replica works, since the next client would end that outage
+// at once.
 func (e *Endpoint) impact(isDial bool) (own, backend outage.Impact) {
 	if e.stats == e.Backend.pool.unlisted().stats {
 		return outage.Noted, outage.Logged

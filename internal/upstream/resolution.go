@@ -10,7 +10,7 @@ import (
 	"github.com/kzfast/kzfast/internal/util/resolver"
 )
 
-// A resolution lists the endpoints of a pool at one time. It is immutable.
+// A resolution is an immutable list of a pool's endpoints, built from the DNS answers at one moment.
 type resolution struct {
 	endpoints []*Endpoint // the endpoints in the latest DNS answers, in the order of the backends
 	retired   []*Endpoint // endpoints that have left the DNS, but still have leases or sticky sessions
@@ -44,15 +44,15 @@ func (r *resolution) of(b *Backend) share {
 // all returns every endpoint whose state the pool remembers. One may occur twice.
 func (r *resolution) all() []*Endpoint { return slices.Concat(r.endpoints, r.retired, r.failed) }
 
-// resolveInterval is how long a resolution is cached. It keeps the lock of the resolver out of most picks, and adds
-// little to the second between two lookups.
+// resolveInterval is how long a pool caches its endpoint list. Most picks therefore need not take the resolver's lock.
+// It is short compared with the second between two DNS lookups.
 const resolveInterval = 250 * time.Millisecond
 
 // current returns the cached resolution, and rebuilds it first if it has expired.
 func (p *Pool) current() *resolution {
 	r := p.resolved.Load()
 	if len(r.endpoints) == 0 {
-		p.resolving.Lock() // a stale empty list would fail the request
+		p.resolving.Lock() // wait for the rebuild, since a stale empty list would fail the request
 	} else if !p.isDue(r) || !p.resolving.TryLock() {
 		return r
 	}
@@ -64,7 +64,7 @@ func (p *Pool) current() *resolution {
 	}
 	r = p.renew(old)
 	if !slices.Equal(r.endpoints, old.endpoints) || r.changesOmitted(old) {
-		p.health.wake() // a new endpoint waits for its first probe, and one that is down may no longer be the only one
+		p.health.wake() // a new endpoint needs its first probe, and one that is down needs probes once it is not the only one
 	}
 	return r
 }
@@ -155,7 +155,7 @@ func (p *Pool) noteArrivals(endpoints, before []*Endpoint) {
 	}
 }
 
-// endpointAt returns the endpoint of b at addr, with the state that it has in known, if it is there.
+// endpointAt returns the endpoint of b at addr. If known has that endpoint, its state is reused.
 func (b *Backend) endpointAt(addr netip.AddrPort, known map[endpointKey]*Endpoint) *Endpoint {
 	switch e := known[b.keyAt(addr)]; {
 	case e == nil:
@@ -176,11 +176,11 @@ func find(list []*Endpoint, b *Backend, addr netip.AddrPort) *Endpoint {
 	return nil
 }
 
-// A backend that fails may have moved to another address. So a failure has its name looked up again, and a client that
-// has no other endpoint left waits for the answer instead of getting an error.
+// A backend that fails may have moved to another address. So a failure triggers a new DNS lookup, and a client that has
+// no other endpoint left waits for the result instead of getting an error.
 
-// lookUpAgain asks the resolver to look the name of e up again after a failure, and refreshes the pool when the answer
-// comes.
+// lookUpAgain asks the resolver to repeat the DNS lookup for e after a failure, and refreshes the endpoint list when
+// the lookup ends.
 func (p *Pool) lookUpAgain(e *Endpoint) {
 	if p.o.Resolver == nil {
 		return
@@ -203,7 +203,8 @@ func (p *Pool) lookUpAgain(e *Endpoint) {
 	}()
 }
 
-// Discover looks the backend's name up at once, and probes its new addresses. It waits for both until ctx ends.
+// Discover repeats the backend's DNS lookup immediately, and probes its new addresses. It waits for both until ctx is
+// done.
 func (b *Backend) Discover(ctx context.Context) {
 	p := b.pool
 	if p.o.Resolver != nil && b.Index < len(p.o.Hosts) {
@@ -213,7 +214,7 @@ func (b *Backend) Discover(ctx context.Context) {
 	var probes sync.WaitGroup
 	for _, e := range b.endpoints() {
 		if e.Untested() || !e.hasWorked() {
-			probes.Go(func() { _ = e.Recheck(ctx) }) // the result is in the endpoint's state
+			probes.Go(func() { _ = e.Recheck(ctx) }) // Recheck stores the result in the endpoint
 		}
 	}
 	probes.Wait()
@@ -226,8 +227,8 @@ func (p *Pool) refresh() {
 	p.renew(p.resolved.Load())
 }
 
-// waitsForLookup reports whether the client, whose attempts have failed, should wait for a new address. If so, it rules
-// out the endpoints that it has tried, which a wait would otherwise offer again.
+// waitsForLookup reports whether the client, whose attempts have failed, should wait for a pending DNS lookup. If so,
+// it excludes the endpoints that the client has tried, which would otherwise be picked again after the wait.
 func (a Admission) waitsForLookup() bool {
 	l := a.lease
 	if l.Err() == nil || !l.pool.awaitsLookup.Load() {

@@ -10,7 +10,7 @@ import (
 	"github.com/kzfast/kzfast/internal/upstream/outage"
 )
 
-// A retryState is what a lease remembers from its first attempt until one succeeds.
+// A retryState holds a client's failed connection attempts and its waits, until an attempt succeeds.
 type retryState struct {
 	failed  Set   // endpoints that have failed, and may be tried again after a wait
 	skipped Set   // endpoints that are never tried again
@@ -22,7 +22,7 @@ type retryState struct {
 	received      []*Endpoint // endpoints that may have received the request
 	relayFailures int
 	redials       int  // the number of refused connections that were dialed again
-	wasLost       bool // a connection that the server closed has been dialed again
+	wasLost       bool // a connection that the server closed has already been redialed once
 
 	admissionState
 }
@@ -35,7 +35,7 @@ func (l *Lease) retryState() *retryState {
 	return l.retry
 }
 
-// reset forgets all attempts and waits, and keeps only what lasts until the response.
+// reset clears the failed attempts and the waits, and keeps only the [requestState].
 func (r *retryState) reset() {
 	*r = retryState{admissionState: admissionState{requestState: r.requestState}}
 }
@@ -59,9 +59,9 @@ func (l *Lease) Err() error {
 	return l.retry.err
 }
 
-// Fail records that the endpoint could not be connected, marks it down and releases the slot. If the cause is that this
-// machine has run out of ports or files, or that the endpoint is overloaded, it stays up, and a sticky client does not move
-// to another.
+// Fail records a failed connect to the leased endpoint, marks the endpoint down and releases the slot. If this machine
+// has run out of ports or file descriptors, or the endpoint is only overloaded, the endpoint stays up and a sticky
+// client does not move to another.
 func (l *Lease) Fail(err error) {
 	if errors.Is(err, ErrRelay) {
 		l.failRelay(err)
@@ -97,7 +97,8 @@ func (l *Lease) Fail(err error) {
 	l.Release()
 }
 
-// Skip releases the endpoint and rules it out for this client, whom it has rejected with err. The endpoint stays up.
+// Skip records that the leased endpoint has rejected this client with err. It releases the endpoint and excludes it
+// from the client's retries. The endpoint stays up.
 func (l *Lease) Skip(err error) {
 	r := l.retryState()
 	r.skipped.add(l.endpoint)
@@ -118,7 +119,7 @@ func (l *Lease) MarkStopping() {
 // rejection.
 func (l *Lease) CountUnserved(err error) {
 	switch {
-	case errors.Is(err, ErrDrained), errors.Is(err, ErrUnhealthy): // the operator has asked for these refusals
+	case errors.Is(err, ErrDrained), errors.Is(err, ErrUnhealthy): // the operator has configured these rejections, so they are no outage
 	case l.endpoint != nil:
 		l.endpoint.Failed(err, 1)
 	case errors.Is(err, outage.ErrUnknownName):
@@ -130,17 +131,18 @@ func (l *Lease) CountUnserved(err error) {
 	}
 }
 
-// Behind a virtual IP, such as the ClusterIP of a Kubernetes Service, each connection may reach another server, and one
-// that has stopped is still chosen for a moment. With Options.Redials, a refusal therefore says nothing about the
-// endpoint until that many further connections have been refused too.
+// Behind a virtual IP, such as the ClusterIP of a Kubernetes Service, each connection may reach a different server, and
+// a server that has stopped still gets connections for a moment. With Options.Redials, an endpoint is therefore marked
+// down only after that many further connections have been refused too.
 
 // MayBeVirtualIP reports whether a new connection to the same endpoint may reach another server.
 func (p *Pool) MayBeVirtualIP() bool { return p.o.Redials > 0 }
 
-// takeRedial reports whether l, whose dial has ended with err, should dial its endpoint again, and counts that.
+// takeRedial reports whether l should dial the same endpoint again after its dial has failed with err. If so, it counts
+// the redial.
 func (l *Lease) takeRedial(f Failure, err error) bool {
 	e := l.endpoint
-	if !l.pool.MayBeVirtualIP() || e.IsRelayed() || e.lastConnect.load() == refused { // then all redials have been refused before
+	if !l.pool.MayBeVirtualIP() || e.IsRelayed() || e.lastConnect.load() == refused { // if the endpoint is known to refuse, redials have already failed
 		return false
 	}
 	switch r := l.retryState(); {
@@ -163,17 +165,17 @@ func (l *Lease) takeRedial(f Failure, err error) bool {
 	return false
 }
 
-// isLost reports whether the server has ended a connection that its kernel had accepted.
+// isLost reports whether err means that the server has closed or reset an established TCP connection.
 func isLost(err error) bool {
 	return errors.Is(err, syscall.ECONNRESET) || errors.Is(err, syscall.EPIPE) || errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF)
 }
 
-// withRedials returns a probe that is repeated up to n times while it is refused.
+// withRedials wraps probe so that it is retried up to n times if its connection is refused.
 func withRedials(probe ProbeFunc, n int) ProbeFunc {
 	return func(ctx context.Context, addr netip.AddrPort) error {
 		err := probe(ctx, addr)
 		for i := 0; i < n && errors.Is(err, syscall.ECONNREFUSED) && ctx.Err() == nil; i++ {
-			if next := probe(ctx, addr); next == nil || ctx.Err() == nil { // a refusal says more than a timeout
+			if next := probe(ctx, addr); next == nil || ctx.Err() == nil { // if the retry runs out of time, report the refusal instead
 				err = next
 			}
 		}

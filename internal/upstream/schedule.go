@@ -9,9 +9,10 @@ import (
 	"github.com/kzfast/kzfast/internal/util/monotonic"
 )
 
-// An endpoint that is down is probed with an exponential backoff. But long-lived connections stay where they land, so a
-// backend that restarts must be found before its clients have all gone elsewhere. For restartWindow after an endpoint has
-// gone down, and while the service has clients, it is therefore probed at a short, fixed interval.
+// An endpoint that is down is probed with exponential backoff. But long-lived connections stay on the backend that they
+// first reach, so a restarted backend must be detected before all its clients have reconnected elsewhere. An endpoint
+// is therefore probed at a short, fixed interval for restartWindow after it has gone down, as long as the service has
+// clients.
 
 const (
 	// defaultProbeInterval is the time between probes of an endpoint that is up. It bounds how long a broken backend
@@ -20,25 +21,30 @@ const (
 	// defaultProbeTimeout lets a probe survive three lost SYNs, or a long garbage collection.
 	defaultProbeTimeout = 10 * time.Second
 
-	// minBackoff is the first step of the backoff, and the interval in restartWindow for a server that does not refuse
-	// connections. A probe costs that server a connection, a TLS handshake or a request, so it gets one a second at most.
+	// minBackoff is the first step of the probe backoff. It is also the probe interval during restartWindow, unless the
+	// server refuses connections. A probe costs the server a connection, a TLS handshake or a request, so it gets at
+	// most one per second.
 	minBackoff = time.Second
-	// defaultMaxBackoff caps the backoff, so that hundreds of dead addresses cost next to no CPU time.
+	// defaultMaxBackoff is the default cap of the probe backoff. It is long enough that hundreds of dead addresses cost
+	// almost no CPU time.
 	defaultMaxBackoff = 15 * time.Second
-	// monitoredBackoff caps the backoff where no client can find a recovery, or a readiness check reports it.
+	// monitoredBackoff is a lower cap of the probe backoff. It applies when only probes can detect a recovery, because
+	// no client tries an endpoint that is down, or when a readiness check reports the pool's health.
 	monitoredBackoff = 2 * time.Second
 
-	// fastInterval is the time between probes while clients wait for a backend, and in restartWindow while the endpoint
-	// refuses connections, which costs its server nothing. Clients reconnect within a second or two, so with one probe a
-	// second most of them land on the first backend that is back.
+	// fastInterval is the time between probes while clients wait for a backend. It also applies during restartWindow
+	// while the endpoint refuses connections, which costs its server nothing. Clients reconnect within a second or two,
+	// so with one probe per second most of them would go to the first backend that recovers.
 	fastInterval = 250 * time.Millisecond
-	// rushInterval replaces fastInterval for rushTime after a total outage has ended. All clients of the service return
-	// within about a second then, so each fastInterval would give the first backend a quarter of them.
+	// rushInterval replaces fastInterval for rushTime after an outage of all endpoints has ended. All clients of the
+	// service then reconnect within about a second, so each fastInterval of delay would send a quarter of them to the
+	// first backend that recovered.
 	rushInterval = 25 * time.Millisecond
-	// rushTime covers the first attempt of each client to reconnect.
+	// rushTime is how long rushInterval applies. It covers the first reconnect attempt of each client.
 	rushTime = 2 * time.Second
-	// restartWindow covers the restart of a slow application or the reboot of a host. It is also how long a service
-	// counts as having clients after the last has left or failed, which outlasts their reconnect backoff.
+	// restartWindow is how long an endpoint is probed frequently after it has gone down. It covers the restart of a
+	// slow application or the reboot of a host. It is also how long a service counts as having clients after the last
+	// one has left or failed, which is longer than their reconnect backoff.
 	restartWindow = 2 * time.Minute
 )
 
@@ -56,12 +62,12 @@ type probeState struct {
 	isUnused   bool // the server does not seem to use the endpoint's address family
 }
 
-// A demand tells the health checker about clients, at the cost of one atomic load for each.
+// A demand tells the health checker whether clients have arrived. Updating it usually costs one atomic load per client.
 type demand uint32
 
 const (
-	noNewClient   demand = iota // none has come since the checker last looked
-	newClient                   // one has
+	noNewClient   demand = iota // no client has arrived since the health checker last read the value
+	newClient                   // a client has arrived since then
 	awaitedClient               // the service has no clients, and the next one must wake the checker
 )
 
@@ -73,7 +79,7 @@ func (h *healthChecker) noteClient() {
 }
 
 // hasClients reports whether a client has arrived, waited or been connected within restartWindow. An open connection
-// counts, because it needs another backend when its own is the next to restart. Held lock: mu.
+// counts, because it needs another backend when its own is the next to restart. The caller must hold h.mu.
 func (h *healthChecker) hasClients(endpoints []*Endpoint, now time.Time) bool {
 	isInUse := func(e *Endpoint) bool { return e.Leases() > 0 }
 	if h.demand.swap(noNewClient) == newClient || h.pool().Waiting() > 0 || slices.ContainsFunc(endpoints, isInUse) {
@@ -82,8 +88,8 @@ func (h *healthChecker) hasClients(endpoints []*Endpoint, now time.Time) bool {
 	return now.Sub(h.lastClient) < restartWindow || !h.demand.compareAndSwap(noNewClient, awaitedClient)
 }
 
-// mayBeRestarting reports whether e is down and within restartWindow. The end of a total outage opens that window again,
-// since the other backends are likely to follow the first. Held lock: mu.
+// mayBeRestarting reports whether e is down and within restartWindow. The end of a total outage opens that window
+// again, since the other backends are likely to follow the first. The caller must hold h.mu.
 func (h *healthChecker) mayBeRestarting(e *Endpoint, now time.Time) bool {
 	if !e.isDown() || e.probe.isUnused {
 		return false
@@ -92,8 +98,8 @@ func (h *healthChecker) mayBeRestarting(e *Endpoint, now time.Time) bool {
 	return monotonic.Nanos(now)-since < int64(restartWindow)
 }
 
-// dueAt returns when the next probe of e is due. isAwaited says that e may be restarting, and has clients to serve.
-// Held lock: mu.
+// dueAt returns when the next probe of e is due. isAwaited is true if e may be restarting and the service has clients.
+// The caller must hold h.mu.
 func (h *healthChecker) dueAt(e *Endpoint, isAwaited bool) time.Time {
 	s := &e.probe
 	switch {
@@ -109,7 +115,8 @@ func (h *healthChecker) dueAt(e *Endpoint, isAwaited bool) time.Time {
 	return s.next
 }
 
-// startProbes starts the probes that are due, and returns the time until the next. After 0, the goroutine must end.
+// startProbes starts the probes that are due, and returns the time until the next one. If it returns 0, there is
+// nothing left to probe, and the checker's goroutine must exit.
 func (h *healthChecker) startProbes() (sleep time.Duration) {
 	r := h.pool().current()
 	endpoints := r.candidates
@@ -137,7 +144,8 @@ func (h *healthChecker) startProbes() (sleep time.Duration) {
 	return sleep
 }
 
-// startProbe starts a probe of e if one is due, and returns when to look at e again. Held lock: mu.
+// startProbe starts a probe of e if one is due, and returns how long to wait before calling it again. The caller must
+// hold h.mu.
 func (h *healthChecker) startProbe(e *Endpoint, isAwaited bool, now time.Time) (sleep time.Duration) {
 	s := &e.probe
 	generation, why := s.generation, s.requested
@@ -161,7 +169,8 @@ func (h *healthChecker) startProbe(e *Endpoint, isAwaited bool, now time.Time) (
 // probeInterval returns the time between probes of an endpoint that is up.
 func (p *Pool) probeInterval() time.Duration { return cmp.Or(p.o.ProbeInterval, defaultProbeInterval) }
 
-// backoffAfter returns the time to the next probe of an endpoint that had failed that many before the latest.
+// backoffAfter returns the delay after a failed probe. failures is the number of consecutive failures before that
+// probe.
 func (p *Pool) backoffAfter(failures int) time.Duration {
 	limit := p.o.MaxBackoff
 	if p.monitored.Load() || p.o.RefuseUnhealthy || p.isRelayEngaged() {

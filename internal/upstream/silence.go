@@ -22,7 +22,7 @@ const (
 	testUnusedAfter = 500 * time.Millisecond
 )
 
-// EndpointsAt returns the endpoints with that address, including those that have left the DNS but are still in use.
+// EndpointsAt returns the endpoints with the address addr, including those that have left the DNS but are still in use.
 func (p *Pool) EndpointsAt(addr netip.AddrPort) (found []*Endpoint) {
 	r := p.resolved.Load()
 	for _, list := range [][]*Endpoint{r.endpoints, r.retired} {
@@ -35,7 +35,7 @@ func (p *Pool) EndpointsAt(addr netip.AddrPort) (found []*Endpoint) {
 	return found
 }
 
-// RelaysThrough reports whether addr is that of a member which connects to a backend for the pool.
+// RelaysThrough reports whether addr is the address of a cluster member that relays connections to the pool's backends.
 func (p *Pool) RelaysThrough(addr netip.AddrPort) bool {
 	_, inherited := p.relays.inherited.Load(addr)
 	if inherited {
@@ -89,14 +89,14 @@ func (p *Pool) MarkDownIfSilent(ctx context.Context, e *Endpoint, silentFor func
 	}
 }
 
-// markIfUnreachable probes an endpoint that is up, and reports whether it has marked it down. Only a failure of the TCP
-// connect counts: a server that is slow to respond is not silent.
+// markIfUnreachable probes e if it is up, marks it down if the TCP connect fails, and reports whether it did. A server
+// that is only slow to respond stays up.
 func (p *Pool) markIfUnreachable(ctx context.Context, e *Endpoint, silentFor func(netip.AddrPort) time.Duration) bool {
 	respondedWithin := func(d time.Duration) bool { return silentFor(e.Addr) < d || e.connectedWithin(d) }
 	if e.Backend.Probe == nil || e.isDown() || respondedWithin(confirmTimeout) {
 		return false
 	}
-	if e.lastConnect.swap(unanswered) == unanswered { // another test is pending
+	if e.lastConnect.swap(unanswered) == unanswered { // another probe is pending, or has timed out
 		return false
 	}
 	began := time.Now()

@@ -6,15 +6,17 @@ import (
 	"github.com/kzfast/kzfast/internal/util/monotonic"
 )
 
-// An endpoint that returns gets its share of the HTTP requests gradually. Long-lived connections go by the policy alone,
-// because the share that an endpoint misses is never made up for. Pacing protects it from them instead.
-// While the endpoints hold hardly any connections, those are as short as requests, and get the slow start too.
+// Slow start raises the weight of a recovered endpoint gradually, for HTTP requests. Long-lived connections are exempt,
+// because an endpoint would never make up for the share of them that it missed. Pacing protects the endpoint from those
+// instead. If the endpoints hold hardly any connections, the connections must be as short as requests, and slow start
+// applies to them too.
 
 const (
-	// slowStartTime is how long the weight of an endpoint that has returned takes to grow from minSlowStart to its
-	// full value. The server may have to fill its caches.
+	// slowStartTime is how long the weight of a recovered endpoint takes to grow from minSlowStart to its full value.
+	// The server may have to warm its caches.
 	slowStartTime = 10 * time.Second
-	// minSlowStart is above 0 so that the endpoint warms up, and one pick sets it back by 20 turns at most.
+	// minSlowStart is the fraction of its weight with which an endpoint begins its slow start. It is above 0 so that
+	// the endpoint warms up, and so that one pick sets it back by at most 20 turns of the round robin.
 	minSlowStart = 0.05
 )
 
@@ -38,8 +40,9 @@ func (c *choice) skipsSlowStart() bool {
 	return c.isExempt
 }
 
-// hasShortConnections reports whether a slow start is in progress, and the pool holds no more than one connection for each
-// endpoint that is in rotation without one. Connections that last soon make that false.
+// hasShortConnections reports whether a slow start is in progress and the pool's connections seem to be short-lived:
+// there is at most one for each endpoint that is in rotation and not in a slow start. Long-lived connections soon
+// exceed that number.
 func (p *Pool) hasShortConnections() bool {
 	endpoints, now := p.Endpoints(), monotonic.Now()
 	var leases, starting, settled int
@@ -77,7 +80,8 @@ func (c *choice) slowStartFactor(e *Endpoint) float64 {
 }
 
 // noteSlowTurn is called when a slow start has set e back in the round robin, by up to 20 turns. That would keep
-// long-lived connections from it too, so they get a round robin of their own until the others have caught up.
+// long-lived connections away from e too, so they use a separate round robin until the other endpoints have caught up
+// with e.
 func (s *State) noteSlowTurn(e *Endpoint) {
 	if turn := e.turn.Load(); turn > s.slowTurnsUntil.Load() {
 		s.slowTurnsUntil.Store(turn)

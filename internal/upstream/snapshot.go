@@ -11,7 +11,7 @@ import (
 	"github.com/kzfast/kzfast/internal/util/unixsock"
 )
 
-// A Snapshot is the health of a [Pool] across an upgrade. Its field names are part of the saved state.
+// A Snapshot saves the health of a [Pool] across a binary upgrade. Its field names are part of the saved format.
 type Snapshot struct {
 	Places []EndpointSnapshot // the endpoints that are down
 	Tested []EndpointSnapshot // the endpoints that have had an active check; if empty, all count as tested
@@ -85,7 +85,7 @@ func (p *Pool) Restore(s *Snapshot) {
 		switch {
 		case down[name]:
 			e.apply(connectionFailed)
-			if p.o.ActiveChecks { // until the first probe gives the reason
+			if p.o.ActiveChecks { // a placeholder until the first probe gives the real reason
 				e.failure.Store(&checkFailure{BadResponse("it failed its last health check"), time.Now()})
 			}
 		case p.o.ActiveChecks && len(s.Tested) > 0 && !tested[name]:
@@ -133,8 +133,9 @@ func StatsOf(backends []*Backend) (list []*outage.BackEnd) {
 	return list
 }
 
-// HoldQueue has all clients of a pool with limits wait until [Pool.ReleaseQueue]. An upgrade restores clients in any order
-// and on all loops at once, so a free slot must not be given away before the queue is complete.
+// HoldQueue makes all clients wait until [Pool.ReleaseQueue], if the pool has a connection or rate limit. A binary
+// upgrade restores clients in any order and on all loops at once, so a free slot must not be assigned before the queue
+// is complete.
 func (p *Pool) HoldQueue() {
 	p.queue.isHeld.Store(p.o.Maximum > 0 || p.o.Rate > 0)
 }
@@ -145,8 +146,9 @@ func (p *Pool) ReleaseQueue() {
 	p.queue.dispatch()
 }
 
-// WaitStartToWallClock converts the start of a wait, a time of package runclock, to the wall clock for a snapshot. An age would
-// not keep the order of the queue, because each client is saved and restored at another moment.
+// WaitStartToWallClock converts the start of a wait from the timeout clock (package runclock) to wall-clock time, for a
+// snapshot. Saving the elapsed time instead would change the order of the queue, because each client is saved and
+// restored at a different moment.
 func WaitStartToWallClock(start time.Time) time.Time {
 	now := time.Now()
 	return now.Add(start.Sub(runclock.FromReal(now)))
@@ -177,8 +179,9 @@ func (a Admission) RestoreDeadline(kept time.Time) {
 	}
 }
 
-// lookupInherited is Lookup for the peer of a connection that an earlier process has dialed. The kernel knows a Unix
-// socket only by the name that its server has bound, which may be relative, or a path in the server's container.
+// lookupInherited is like Lookup, for the remote address of a connection that was dialed before a binary upgrade. For a
+// Unix socket that address may differ from the configured path: the kernel reports the name that the server has bound,
+// which may be relative, or a path in the server's container.
 func (p *Pool) lookupInherited(uri string, peer netip.AddrPort) *Endpoint {
 	if b := p.backendAt(uri); b != nil && unixsock.Is(peer) {
 		if own := b.endpoints(); len(own) == 1 && unixsock.Is(own[0].Addr) {

@@ -39,23 +39,25 @@ func (s *stall) timeout() time.Duration {
 	return mean
 }
 
-// A recovery is the period after a frozen backend resumes. Queued clients that are about to time out are delayed during it,
-// so that the backend wastes no work on them. It needs the lock of the queue.
+// A recovery is the period after a frozen backend resumes. Queued clients that are about to time out are delayed during
+// it, so that the backend wastes no work on them. It is guarded by waitQueue.mu.
 type recovery struct {
 	pacer        *pacing.Pacer
 	began, until time.Time
 	timeout      time.Duration // how long clients wait before they give up
-	passed       int           // clients that were not deferred
+	passed       int           // the number of queued clients that were not delayed
 	responses    int
 }
 
-// These divide the typical client timeout, or the time that a waiter has left.
+// These constants give fractions of the typical client timeout, or of the time that a waiter has left.
 const (
-	// freshDivisor gives the wait after which a client is at risk. A younger one has two thirds left for its response.
+	// A client that has waited less than timeout/freshDivisor is not delayed, since it has two thirds of its timeout
+	// left for the response.
 	freshDivisor = 3
-	// patientDivisor gives the margin beyond the timeout, which is only a mean.
+	// A client must outlast the typical timeout by timeout/patientDivisor to count as patient, since that timeout is
+	// only a mean.
 	patientDivisor = 4
-	// deferralDivisor leaves a deferred client half of its remaining wait for the connect.
+	// A client is delayed by at most 1/deferralDivisor of its remaining wait, which leaves the rest for the connect.
 	deferralDivisor = 2
 )
 
@@ -85,7 +87,8 @@ func (r *recovery) deferral(w *waiter) time.Time {
 const closedSpread = 8
 
 // noteProgress checks whether the backend that p throttles has accepted a connection since the last check. If so, and
-// clients were timing out meanwhile, it begins a [recovery] to delay those about to time out too. Held lock: mu.
+// clients were timing out meanwhile, it begins a [recovery] to delay those about to time out too. The caller must hold
+// q.mu.
 func (q *waitQueue) noteProgress(p *pacing.Pacer) {
 	at := p.ProgressAt()
 	if !at.After(q.stall.began) {
@@ -97,8 +100,9 @@ func (q *waitQueue) noteProgress(p *pacing.Pacer) {
 	q.stall = stall{began: at}
 }
 
-// beginRecovery delays the queued clients that are about to time out, unless as many have outlasted the typical timeout as
-// have left. Established sessions that need a new backend cannot retry, and are never delayed. Held lock: mu.
+// beginRecovery delays the queued clients that are about to time out. It does nothing if at least as many clients have
+// outlasted the typical timeout as have disconnected. Established sessions that need a new backend cannot retry, and
+// are never delayed. The caller must hold q.mu.
 func (q *waitQueue) beginRecovery(r *recovery) {
 	var paced []*waiter
 	patient := 0
@@ -181,12 +185,12 @@ func (a Admission) ClientClosed() (hasGivenUp bool) {
 }
 
 // overdueWaits is how much longer the data of a closed TCP client may wait for a backend, as a multiple of the original
-// timeout. That lets a backend work off an overload, and still frees the memory in the end.
+// timeout. That gives an overloaded backend time to catch up, and still frees the memory eventually.
 const overdueWaits = 4
 
-// extendWait gives an expired waiter more time, at the lowest priority, and reports whether it did. It does so once, for a
-// TCP client that has closed and was overtaken by newer clients. That client may be a fire-and-forget sender, whose data
-// must not be lost. Held lock: mu.
+// extendWait gives an expired waiter more time, at the lowest priority, and reports whether it did. It does so once,
+// for a TCP client that has closed and was overtaken by newer clients. That client may be a fire-and-forget sender,
+// whose data must not be lost. The caller must hold q.mu.
 func (q *waitQueue) extendWait(w *waiter) bool {
 	r := w.lease.retry
 	if !r.hasClosed || r.isOverdue || r.isOnHold || q.wastedAt.Before(w.since) {

@@ -10,9 +10,9 @@ import (
 	"github.com/kzfast/kzfast/internal/util/pacing"
 )
 
-// A State is what the process knows about the backends of one service: their health, statistics and leases, and the
-// clients that wait for them. It outlasts reloads. Each configuration has a [Pool] of its own on top of it, and one of
-// these pools is active.
+// A State holds the runtime state of one service's backends: their health, statistics and leases, and the clients that
+// wait for them. It outlasts reloads. Each configuration has its own [Pool] that shares the State, and one of these
+// pools is active.
 type State struct {
 	active atomic.Pointer[Pool]
 
@@ -20,9 +20,9 @@ type State struct {
 	health         healthChecker
 	relays         relayTable
 	round          atomic.Uint64 // virtual time of the round robin: the turn of the endpoint that was picked last
-	longLivedRound atomic.Uint64 // the same for longLivedRoundRobin
-	slowTurnsUntil atomic.Uint64 // the value of round up to which that policy is needed
-	picks          atomic.Uint64 // leases that LeastConnections has given out
+	longLivedRound atomic.Uint64 // the virtual time of the policy longLivedRoundRobin
+	slowTurnsUntil atomic.Uint64 // longLivedRoundRobin is needed until round reaches this value
+	picks          atomic.Uint64 // the number of picks by the policy LeastConnections
 	retestUntil    atomic.Int64  // retestIfAllDown does nothing before this time, in monotonic nanoseconds
 
 	routingChanged atomic.Int64 // when the mapping from hash keys to endpoints may last have changed, in monotonic nanoseconds
@@ -40,7 +40,7 @@ func NewState() *State {
 	return s
 }
 
-// backend returns the state of the backend with that URI in the active pool, or a new one.
+// backend returns the state of the backend uri in the active pool, or a new state if there is no such backend.
 func (s *State) backend(uri string, log *slog.Logger) *BackendState {
 	if active := s.active.Load(); active != nil {
 		if b := active.backendAt(uri); b != nil {
@@ -50,8 +50,8 @@ func (s *State) backend(uri string, log *slog.Logger) *BackendState {
 	return NewBackendState(log, uri)
 }
 
-// Activate makes p the pool whose backends are probed, and for which clients wait. Until then p has not changed its
-// [State], and may be discarded.
+// Activate makes p the active pool of its [State]: its backends are probed, and queued clients wait for them. Before
+// this call, p has not changed the State and may be discarded.
 func (p *Pool) Activate() {
 	for _, b := range p.backends {
 		b.SetLogger(p.log) // the logger carries the service's name, which may have changed
@@ -83,7 +83,7 @@ func (p *Pool) activate() {
 	if probesSooner {
 		p.health.shortenIntervals()
 	}
-	p.health.retest(time.Now()) // the reload may have corrected the probe
+	p.health.retest(time.Now()) // probe now, since the reload may have corrected the health check
 	p.queue.dispatch()
 }
 
@@ -100,8 +100,9 @@ func (p *Pool) replaces(old *Pool) bool {
 	return slices.Equal(p.o.Accepts, old.o.Accepts) || !slices.ContainsFunc(old.o.Accepts, isLost)
 }
 
-// AwaitReview keeps the clients of earlier pools waiting until [Pool.EndReview], while a reload checks whether the new
-// configuration still admits them. [Lease.Migrate] releases a single client sooner. It must be called before Activate.
+// AwaitReview keeps the clients that were queued before a reload waiting until [Pool.EndReview], while the reload
+// checks whether the new configuration still admits them. [Lease.Migrate] releases a single client sooner. AwaitReview
+// must be called before Activate.
 func (p *Pool) AwaitReview() { p.isReviewing.Store(true) }
 
 // EndReview resumes serving the clients that were queued before a reload, once they have been checked against the new
@@ -114,7 +115,7 @@ func (p *Pool) EndReview() {
 // nextPool returns the pool that l should use after a configuration reload: the newest pool if it can serve this client, and
 // otherwise l's present pool.
 func (l *Lease) nextPool() *Pool {
-	if l.retry != nil && l.retry.bound != nil { // its endpoint belongs to this pool
+	if l.retry != nil && l.retry.bound != nil { // the endpoint that Lease.Bind has fixed belongs to this pool
 		return l.pool
 	}
 	active := l.pool.active.Load()
@@ -133,7 +134,7 @@ func (w *waiter) awaitsReview() bool {
 	return l.pool.active.Load().isReviewing.Load() && l.nextPool() != l.pool
 }
 
-// followReload moves a lease that holds nothing to the pool of the latest configuration. It reports false if
+// followReload moves a lease without a slot or connection to the pool of the latest configuration. It reports false if
 // [Pool.AwaitReview] forbids that for now.
 func (l *Lease) followReload() bool {
 	next := l.nextPool()
@@ -144,9 +145,9 @@ func (l *Lease) followReload() bool {
 	return true
 }
 
-// Migrate moves the lease to p, with its slot and its connection. It keeps its place in the wait queue if p has the same
-// queue. Otherwise it leaves the queue, which [Admission.IsWaiting] shows, and keeps its deadline for the next wait.
-// The lease must not be in the middle of a connection attempt.
+// Migrate moves the lease to p, with its slot and its connection. A waiting client keeps its position if p shares the
+// wait queue. Otherwise it leaves the queue, so that [Admission.IsWaiting] is false, and keeps its deadline for the
+// next wait. The lease must not be in the middle of a connection attempt.
 func (l *Lease) Migrate(p *Pool) {
 	if l.Admission().IsWaiting() && !l.pool.queue.migrate(l.retry.waiter, p) {
 		l.Release()
@@ -177,7 +178,8 @@ func (l *Lease) Migrate(p *Pool) {
 	}
 }
 
-// migrate has w wait for p, and reports false if w has been served already or p has another queue.
+// migrate moves the queued client w to the pool p. It reports false if w has already left the queue, or p has another
+// queue.
 func (q *waitQueue) migrate(w *waiter, p *Pool) bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -208,7 +210,7 @@ func (s *State) ensureStrays() *strays {
 
 func (s *State) unlisted() *meter { return &s.ensureStrays().unlisted }
 
-// updateStrays gives the removed backends the logger of the active pool, or ends their logging once that has stopped.
+// updateStrays makes removed backends log to the active pool's logger, or ends their logging if that pool has stopped.
 func (s *State) updateStrays() {
 	switch x := s.strays.Load(); {
 	case x == nil:

@@ -43,19 +43,21 @@ func (l *Lease) RetryElsewhere(status int) bool {
 	return true
 }
 
-// An errorStreak keeps [LeastConnections] from favoring an endpoint that has few leases only because it fails at once.
-// After two 5xx responses in a row the endpoint sits out a round of the pool between its clients, and one more round for
-// each further error. Any other response ends that.
+// An errorStreak counts an endpoint's consecutive 5xx responses. It keeps [LeastConnections] from favoring an endpoint
+// that has few leases only because it fails at once. After two such responses, the endpoint is skipped for one round
+// (as many picks as the pool has endpoints) after each of its clients. Each further error adds a round, and any other
+// response resets the count.
 type errorStreak struct {
 	errors   atomic.Uint64
 	lastPick atomic.Uint64 // the value of State.picks at the endpoint's latest pick or error
 }
 
 const (
-	// maxSkippedRounds bounds how long an endpoint sits out, since only a client can show that it has recovered.
+	// maxSkippedRounds caps how long an endpoint is skipped for its 5xx responses, since only a client can show that it
+	// has recovered.
 	maxSkippedRounds = 16
-	// failingPenalty is added to the score of an endpoint that is skipped for its errors. If all are, their order is
-	// unchanged.
+	// failingPenalty is added to the score of an endpoint that is skipped for its 5xx responses. If all endpoints get
+	// the penalty, their order is unchanged.
 	failingPenalty = 1 << 40
 )
 
@@ -89,8 +91,8 @@ func (s *errorStreak) sitsOut(p *Pool) bool {
 	return n > 1 && p.picks.Load()-last < min(n-1, maxSkippedRounds)*uint64(len(p.resolved.Load().endpoints))
 }
 
-// MayResend reports whether a failed request or handshake may be sent again. isResend says that it has been resent before.
-// A failed connect does not count as sending it.
+// MayResend reports whether a failed request or handshake may be sent again. isResend is true if it has been resent
+// before. A failed connect does not count as sending.
 func (p *Pool) MayResend(isResend bool) bool { return !isResend || !p.o.ResendOnce }
 
 // ResendsElsewhere reports whether a request that failed on a reused connection should be resent to a different endpoint.

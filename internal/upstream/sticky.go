@@ -28,8 +28,8 @@ import (
 // The first cannot be replaced on a move, because requests do not show a cookie's Path and Domain.
 type Sticky struct {
 	Cookie, Header string // the name of a cookie or of a request header
-	SessionHeader  string // the name of a header in which the backend issues an ID; see [Sticky.ForClient]
-	Query          string // the name of a parameter
+	SessionHeader  string // the name of a header in which the backend issues a session ID; see [Sticky.ForClient]
+	Query          string // the name of a query parameter
 	Path, User     bool
 	IsSetIn101     bool // a WebSocket backend sets Cookie in its handshake, so a proxy service pins its clients too
 	Depth          int  // how many leading segments of the path count; 0 for all
@@ -40,12 +40,13 @@ const (
 	failoverSuffix = "-to"
 )
 
-// A Request holds what the choice of an endpoint depends on. Only the policy Hash uses Key and NewSession.
+// A Request holds the routing parameters of a client, from which its endpoint is picked. Only the policy Hash uses Key
+// and NewSession.
 type Request struct {
 	Key        uint64 // a hash of what identifies the client, the same on every member
-	Pin        uint64 // the endpoint that has the client's session; 0 if unknown
+	Pin        uint64 // the ID of the endpoint that has the client's sticky session; 0 if unknown
 	NewSession bool   // the client has no session yet, and gets the endpoint with the fewest leases
-	// HealthyOnly has the client wait for an endpoint to recover rather than try one that is down.
+	// HealthyOnly makes the client wait for an endpoint to recover, rather than try one that is down.
 	HealthyOnly bool
 	// Framed is set for the clients of a proxy service, which decodes WebSocket frames, and not for those of an http.proxy. It
 	// tells the two apart when they share a pool; see [View].
@@ -84,7 +85,8 @@ func hashKey(value []byte) uint64 {
 	return h.Sum64()
 }
 
-// valueOf returns what identifies c, or nil. Paths and parameters are decoded, because clients differ in what they escape.
+// valueOf returns the part of the request c that identifies the client, or nil. Paths and query parameters are decoded,
+// because clients differ in what they escape.
 func (s Sticky) valueOf(c *session.Request) []byte {
 	switch {
 	case s.Cookie != "":
@@ -132,15 +134,16 @@ func (l *Lease) FailoverCookie() string {
 	return fmt.Sprintf("%s%s=%x.%x", o.Sticky.Cookie, failoverSuffix, sessionTag(l.key), l.endpoint.id)
 }
 
-// IsSticky reports whether the client has a session that only one endpoint knows.
+// IsSticky reports whether the client has a sticky session, and so should reach one particular endpoint.
 func (l *Lease) IsSticky() bool { return l.pool.o.Policy == Hash && !l.newSession || l.hasCookie() }
 
-// sessionTag tells the sessions of one browser apart, and is too short to reveal a session's ID.
+// sessionTag shortens the hash key of a session to 24 bits. That is enough to distinguish the sessions of one browser,
+// and too little to reveal a session ID.
 func sessionTag(key uint64) uint64 { return key & (1<<24 - 1) }
 
-// parseHex returns 0 for anything but a hexadecimal number.
+// parseHex parses a hexadecimal number. It returns 0 for invalid input.
 func parseHex(digits []byte) uint64 {
-	if len(digits) == 0 { // an error would allocate
+	if len(digits) == 0 { // ParseUint would allocate an error
 		return 0
 	}
 	n, err := strconv.ParseUint(string(digits), 16, 64)
@@ -202,12 +205,12 @@ func cookie(fields []http1.Field, name, suffix string) []byte {
 	return nil
 }
 
-// A backend that issues a session ID in a response header cannot be found by hashing that ID. So the client gets the ID
-// with a pin in front, which names the endpoint, and the backend gets it back without:
+// A backend that issues a session ID in a response header cannot be found by hashing that ID. So the gateway prefixes
+// the session ID with the endpoint's ID (the pin) in responses, and strips the prefix from requests:
 //
 //	Mcp-Session-Id: kz9e3779b97f4a7c15.3f2a8c
 //
-// Every member can read a pin, and none has to remember a session.
+// Every member can read a pin, so none has to store sessions.
 const (
 	pinPrefix = "kz"
 	pinDigits = 16
@@ -236,7 +239,8 @@ func (s *Sticky) isSessionHeader(f http1.Field) bool {
 	return s.SessionHeader != "" && http1.EqualFold(f.Name, s.SessionHeader)
 }
 
-// cutPin splits the value of a session header. Without a pin, the endpoint is 0 and the whole value is the ID.
+// cutPin splits the value of a session header into the endpoint ID that the gateway has prefixed and the backend's
+// session ID. Without such a prefix, endpoint is 0 and id is the whole value.
 func cutPin(value []byte) (endpoint uint64, id []byte) {
 	pin, id, _ := bytes.Cut(value, []byte("."))
 	digits, hasPrefix := bytes.CutPrefix(pin, []byte(pinPrefix))
@@ -250,12 +254,12 @@ func cutPin(value []byte) (endpoint uint64, id []byte) {
 	return endpoint, id
 }
 
-// Under the policy Hash, a client's home is the endpoint that its key hashes to. That can change when a backend returns or
-// is added, or when weights change. Clients that connected earlier are then displaced: they are on another server than new
-// clients with the same key, which splits a chat room in two.
+// Under the policy Hash, the endpoint that a key hashes to can change when a backend recovers or is added, or when
+// weights change. Clients that connected earlier are then on a different server from new clients with the same key,
+// which would split a chat room in two.
 
-// RoutesByHashOnly reports whether the pool places clients by the hash of their key alone. That is not so for sessions that a
-// cookie or a header pins, which stay where they were created.
+// RoutesByHashOnly reports whether the pool routes clients by the hash of their key alone. It is false if a cookie or a
+// header pins sessions to the endpoint that created them.
 func (p *Pool) RoutesByHashOnly() bool {
 	return p.o.Policy == Hash && p.o.Sticky.Cookie == "" && p.o.Sticky.SessionHeader == "" && p.o.Cookie == nil
 }

@@ -10,12 +10,13 @@ import (
 	"github.com/kzfast/kzfast/internal/util/monotonic"
 )
 
-// Marking an endpoint down is easily undone, but moving a session is not. So a timeout counts for less than a refusal:
+// Marking an endpoint down is easily undone, but moving a sticky session is not. So a timeout is weaker evidence of a
+// failure than a refused connection:
 //
-//   - It counts for nothing while other clients connect to the endpoint, whose listen queue must be full.
+//   - A timeout is ignored while other clients connect to the endpoint, since it only shows a full listen queue.
 //   - An endpoint that has been silent for less than the connect timeout is only suspected. It is down, but keeps its
 //     sticky clients.
-//   - A sticky client that has timed out does not move to an endpoint that does not answer either.
+//   - A sticky client that has timed out does not move to an endpoint whose connects time out too.
 
 // A reachability records the results of recent connects to an endpoint. Times are in monotonic nanoseconds.
 type reachability struct {
@@ -50,7 +51,8 @@ func (e *Endpoint) hasFailed() bool {
 	return e.isDown() && monotonic.Now() >= e.suspectedUntil.Load() && e.isDown()
 }
 
-// overloadDivisor gives the last part of the connect timeout, in which another client must have connected.
+// An endpoint that times out counts as only overloaded if another client has connected to it within the last
+// 1/overloadDivisor of the connect timeout.
 const overloadDivisor = 2
 
 // isOverloaded reports whether err is a timeout at an endpoint to which other clients still connect. Only the second half
@@ -92,7 +94,7 @@ func isDialError(err error) bool {
 	return ok && op.Op == "dial"
 }
 
-// isConnectTimeout reports whether the TCP connect of a client or a probe has got no response.
+// isConnectTimeout reports whether err is a timeout of the TCP connect of a client or a probe.
 func isConnectTimeout(err error) bool {
 	if outage.ResultOf(err) != outage.Timeout {
 		return false

@@ -12,7 +12,7 @@ import (
 	"github.com/kzfast/kzfast/internal/util/latency"
 )
 
-// An ErrorKind is a way in which an endpoint fails a client.
+// An ErrorKind classifies the errors of an endpoint for metrics.
 type ErrorKind uint8
 
 // The kinds of errors.
@@ -26,7 +26,8 @@ const (
 // String returns the name of the kind in metrics.
 func (k ErrorKind) String() string { return [...]string{"connect", "lost", "5xx"}[k] }
 
-// A meter holds the statistics of one endpoint. The methods of [Endpoint] count each event there and for the backend.
+// A meter holds the statistics of one endpoint. The methods of [Endpoint] count each event both in the meter and in the
+// backend's statistics.
 type meter struct {
 	stats   *Stats
 	history history
@@ -36,14 +37,14 @@ type meter struct {
 	abandonedWait  atomic.Int64 // the total wait of clients that left without a response, in microseconds
 	pinnedRequests atomic.Uint64
 
-	// Guarded by history.mu.
-	samples []trafficSample // the changes within trafficWindow
+	// The fields below are guarded by history.mu.
+	samples []trafficSample // the totals at each change within trafficWindow
 	before  Traffic         // the totals of one minute (trafficWindow) ago
 }
 
 // Traffic counts the responses, errors and waiting time of an endpoint over some period.
 type Traffic struct {
-	Served    uint64  // responses of an HTTP backend, connections of any other
+	Served    uint64  // the number of responses for an HTTP backend, and of connections for any other
 	Abandoned uint64  // clients that left after a long wait without a response
 	Waited    float64 // the total wait of served and abandoned clients, in seconds
 	Errors    uint64
@@ -54,11 +55,12 @@ type trafficSample struct {
 	totals Traffic
 }
 
-// trafficWindow is the period that the figures of an address cover. It matches the history from which alarms are derived.
+// trafficWindow is the period that the recent statistics of an address cover. It matches the history from which alarms
+// are derived.
 const trafficWindow = time.Minute
 
-// Latency returns how long clients have waited for a response head or, without HTTP, for a connection, as
-// [latency.Histogram.Read] does.
+// Latency returns the histogram of the time to the response headers, or to the connection for a backend without HTTP.
+// The results are those of [latency.Histogram.Read].
 func (m *meter) Latency() (counts []uint64, sum float64) { return m.latency.Read() }
 
 // Errors returns the number of errors of one kind.
@@ -103,7 +105,7 @@ func (m *meter) sample(now time.Time) {
 // connected counts a new connection that took elapsed to establish. isInView says that it belongs to the internal WebSocket
 // proxy that shares the pool, whose connects are left out of the backend's own statistics.
 func (e *Endpoint) connected(elapsed time.Duration, isInView bool) {
-	if e.IsRelayed() { // the statistics describe the direct path, whose outage goes on
+	if e.IsRelayed() { // a relay says nothing about the direct path, which the statistics describe
 		e.opened()
 		e.Backend.pool.onRelayed()
 		return
@@ -130,7 +132,7 @@ func (e *Endpoint) ended() {
 	e.Backend.Ended()
 }
 
-// Answered counts an HTTP response, whose head came after the given time.
+// Answered counts an HTTP response whose headers arrived after elapsed.
 func (e *Endpoint) Answered(status int, elapsed time.Duration) {
 	if e.IsRelayed() {
 		return
@@ -153,8 +155,8 @@ func (e *Endpoint) HandshakeRejected(status int) {
 	}
 }
 
-// Abandoned counts a client that has left without an HTTP response, if it has waited long. That is no failure, and makes
-// the endpoint slow only if a probe has to wait too.
+// Abandoned counts a client that has disconnected without an HTTP response after waiting for elapsed. It ignores waits
+// below [outage.LateTime]. Such clients are not failures, and the endpoint counts as slow only if a probe is slow too.
 func (e *Endpoint) Abandoned(elapsed time.Duration) {
 	if e.IsRelayed() || elapsed < outage.LateTime {
 		return
@@ -173,10 +175,10 @@ func (e *Endpoint) Unanswered(err error) {
 	e.Lost(err, 1)
 }
 
-// Dropped counts a request that has got no response on a new connection. Unlike Unanswered, it begins no outage.
+// Dropped counts a request that got no response on a new connection. Unlike Unanswered, it does not begin an outage.
 func (e *Endpoint) Dropped() { e.errors[LostError].Add(1) }
 
-// Refused counts a failed connection attempt. It does not mark the endpoint down, as [Lease.Fail] does.
+// Refused counts a failed connection attempt. Unlike [Lease.Fail], it does not mark the endpoint down.
 func (e *Endpoint) Refused(err error) { e.refused(err, false) }
 
 func (e *Endpoint) refused(err error, isInView bool) {

@@ -122,7 +122,8 @@ func (p *Pool) RestoreView(s *Snapshot) {
 }
 
 // mayServeOtherKind reports whether a waiter that differs from blocked in Request.Framed could get an endpoint. The two
-// kinds can have separate limits, and differ in whether they accept an endpoint that is down. Held lock: mu.
+// kinds can have separate limits, and differ in whether they accept an endpoint that is down. The caller must hold
+// q.mu.
 func (q *waitQueue) mayServeOtherKind(blocked *waiter) bool {
 	if !blocked.lane.isMixed() {
 		return false

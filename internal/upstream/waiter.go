@@ -9,13 +9,13 @@ import (
 	"github.com/kzfast/kzfast/internal/util/runclock"
 )
 
-// A waiter is one client in the queue.
+// A waiter is one client in a [waitQueue].
 type waiter struct {
 	lease   Lease // the queue's copy of the client's lease, which replaces the original when the wait ends
 	err     error
 	since   time.Time
 	lane    *lane
-	element *list.Element // nil once it has left the queue
+	element *list.Element // the waiter's entry in its lane; nil once it has left the queue
 	notify  func()        // called once, on any goroutine, unless the waiter is canceled first
 
 	chosen     *Endpoint // the endpoint whose count of waiters includes this one, or nil
@@ -42,16 +42,17 @@ func (w *waiter) timeoutError() error {
 	return outage.ErrNoneFree
 }
 
-// timeFrom returns the time from t, which derives from [time.Now], until the deadline.
+// timeFrom returns the time from t until the waiter's deadline. t must come from [time.Now], not from package runclock.
 func (w *waiter) timeFrom(t time.Time) time.Duration { return w.deadline().Sub(runclock.FromReal(t)) }
 
-// isDue reports whether a paced client may dial: it is neither deferred nor past its deadline. Without the second check, a
-// client whose connects are always dropped would retry forever.
+// isDue reports whether a throttled client may dial now: its delay is over, and its deadline has not passed. Without
+// the second check, a client whose connects are always dropped would retry forever.
 func (w *waiter) isDue(now time.Time) bool {
 	return !now.Before(w.notBefore) && runclock.Until(w.deadline()) > 0
 }
 
-// recount moves w to the count of the endpoint for which it now waits, if any. Held lock: waitQueue.mu.
+// recount updates the endpoints' counts of waiters if w now waits for a different endpoint. The caller must hold
+// waitQueue.mu.
 func (w *waiter) recount() {
 	from, to := w.chosen, w.lease.retry.chosen
 	if from == to {
@@ -65,7 +66,8 @@ func (w *waiter) recount() {
 	}
 }
 
-// reportLimit calls Options.OnLimit if w, which leaves the queue unserved, has waited at a configured limit.
+// reportLimit calls Options.OnLimit if w was queued at a configured limit. It is called when w leaves the queue without
+// an endpoint.
 func (w *waiter) reportLimit() {
 	l := &w.lease
 	o, a := &l.pool.o, l.Admission()
