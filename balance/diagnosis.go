@@ -15,14 +15,14 @@ type Diagnosis struct {
 	// Illness is [Failing] if a service fails its clients, [Unreached] if redirected clients do not arrive, and [Active]
 	// if the member is healthy.
 	Illness Standing
-	// IsAvoided is true if balancers keep new clients away. An unhealthy member is not avoided if balancers are
-	// configured only to observe, or if it takes no clients anyway.
+	// IsAvoided is true if balancers send no new clients to the member. An unhealthy member is not avoided if balancers
+	// are configured only to observe, or if it takes no clients anyway.
 	IsAvoided bool
 	// Streak is the number of consecutive clients that have failed. It is 0 while the member is healthy.
 	Streak int
 	// Service names the failing service. It is set only in the diagnosis of a whole member that is [Failing].
 	Service string
-	// Limit names the option at whose limit the latest failed clients have waited, or is "" if they have not.
+	// Limit is the name of the configuration option whose limit caused the latest failures, or "" if no limit did.
 	Limit string
 
 	// total holds the counts of successes and failures from which the success rate is computed.
@@ -127,7 +127,7 @@ func (d *Directory) Avoids(member string) bool {
 	return m != nil && slices.ContainsFunc(m.targets, func(t *Target) bool { return t.verdict(false).IsAvoided })
 }
 
-// minPeerFailures is the number of consecutive failed clients from which rebalancing treats a service as failing.
+// minPeerFailures is how many consecutive clients must fail before rebalancing treats a service as failing.
 const minPeerFailures = 2
 
 // A Peer describes the load and health of a member that takes part in rebalancing.
@@ -136,8 +136,8 @@ type Peer struct {
 	Member string
 	// Conns is the number of client connections that the member last reported.
 	Conns int
-	// IsUnproven is true if none of the member's services is known to work: each has had no client yet, or has failed its
-	// latest one. Conns may then count clients that wait for a backend in vain.
+	// IsUnproven is true if none of the member's services is known to work: each has had no client yet, or has failed
+	// its latest one. Conns may then include clients that are waiting for a backend that is down.
 	IsUnproven bool
 	// IsFailing is true if each of the member's services has failed at least two clients in a row. This warns rebalancing
 	// before there are enough failures to declare the member unhealthy.

@@ -28,9 +28,11 @@ type healthRecord struct {
 	// nextTrial is the earliest time, in monotonic nanoseconds, at which this balancer may send another client to test
 	// whether the member has recovered.
 	nextTrial atomic.Int64
-	// isControlDue is true if this balancer is to send one of the member's clients elsewhere; see [outcomes.Control].
+	// isControlDue is true if this balancer should send one of the member's clients elsewhere, to test whether another
+	// member can serve it; see [outcomes.Control].
 	isControlDue atomic.Bool
-	// attempts has a bit for each sticky client that this balancer has sent to the member during its verdict.
+	// attempts is a hashed bit set of the sticky clients that this balancer has sent to the member while it is avoided;
+	// see [Query.attemptBit].
 	attempts [64]atomic.Uint64
 	// isReported is true if the member sends health reports for the service. Releases before 1.7.0 send none.
 	isReported atomic.Bool
@@ -155,7 +157,7 @@ func (r *healthRecord) update(a outcomes.Assessment, now time.Time) {
 		verdict := a.Verdict
 		r.verdict.Store(&verdict)
 	}
-	// Each control takes a new failure, so they stop as soon as a shared outage does.
+	// Each control client requires a new failure, so controls stop as soon as an outage of all members ends.
 	if needsControl := a.Control != outcomes.NoControl; !needsControl || a.Streak() > old.Streak() {
 		r.isControlDue.Store(needsControl)
 	}
