@@ -13,14 +13,16 @@ import (
 //     and may have spent the client's ticket, so the whole backend is spared further offers.
 //   - It refuses the handshake with 400. A client can provoke that too, so only that path is spared, and briefly.
 //
-// Each path may lead to a different WebSocket server. Paths that have agreed to compression therefore keep it, and the
-// unusable path is paused for longer than the backend, so that the next offer goes to one of the others.
+// Each path may lead to a different WebSocket server. A backend that has recently agreed to compression therefore keeps it
+// on its other paths. The unusable path is paused for longer than the backend, so that the next offer goes to another.
 
 const (
 	unusableBackendPause = time.Hour
 	unusablePathPause    = 24 * time.Hour
 	refusedPathPause     = time.Minute
-	// pathSlots is how many paths of each kind are remembered for a backend at most.
+	// agreementTTL is how long an agreement to compress protects a backend from being paused as a whole.
+	agreementTTL = 24 * time.Hour
+	// pathSlots is how many paused paths are remembered for a backend at most.
 	pathSlots = 16
 )
 
@@ -33,7 +35,7 @@ type CompressionOffers struct {
 	backendUntil atomic.Pointer[time.Time]
 	lastReport   atomic.Pointer[time.Time] // It is nil until the first pause.
 	paused       [pathSlots]atomic.Pointer[pausedPath]
-	agreed       [pathSlots]atomic.Uint64 // These are hashes of paths.
+	agreedAt     atomic.Pointer[time.Time]
 }
 
 type pausedPath struct {
@@ -58,23 +60,23 @@ func (o *CompressionOffers) isPaused(path uint64, now time.Time) bool {
 		return true
 	}
 	until := o.backendUntil.Load()
-	return until != nil && now.Before(*until) && o.agreed[path%pathSlots].Load() != path
+	return until != nil && now.Before(*until)
 }
 
-// NoteAgreed records that the backend compresses at target as it was asked to.
-func (o *CompressionOffers) NoteAgreed(target string) {
-	path := hashPath(target)
-	if slot := &o.agreed[path%pathSlots]; slot.Load() != path {
-		slot.Store(path)
+// NoteAgreed records that the backend compresses as it was asked to, which ends a pause of the whole backend.
+func (o *CompressionOffers) NoteAgreed(now time.Time) {
+	if at := o.agreedAt.Load(); at == nil || now.Sub(*at) >= time.Minute { // all loops share these fields, so write rarely
+		o.agreedAt.Store(new(now))
+		o.backendUntil.Store(nil)
 	}
 }
 
 // NoteUnusable records that the backend has accepted a handshake for target with compression that we cannot use.
 func (o *CompressionOffers) NoteUnusable(target string, now time.Time) {
-	path := hashPath(target)
-	o.agreed[path%pathSlots].CompareAndSwap(path, 0)
-	o.backendUntil.Store(new(now.Add(unusableBackendPause)))
-	o.pause(path, now, unusablePathPause, "it keeps its compression context, or sets other terms than were offered")
+	if at := o.agreedAt.Load(); at == nil || now.Sub(*at) >= agreementTTL {
+		o.backendUntil.Store(new(now.Add(unusableBackendPause)))
+	}
+	o.pause(hashPath(target), now, unusablePathPause, "it keeps its compression context, or sets other terms than were offered")
 }
 
 // NoteRefused records that the backend has refused a handshake for target because of the offer.

@@ -10,8 +10,7 @@ func TestUnusableCompressionPausesTheBackendButNotForGood(t *testing.T) {
 	var reports int
 	o := &CompressionOffers{OnPause: func(string) { reports++ }}
 	start := time.Unix(1_800_000_000, 0)
-	o.NoteAgreed("/tornado") // before a deploy
-	o.NoteAgreed("/node?user=1")
+	o.NoteAgreed(start.Add(-agreementTTL)) // before a deploy
 	o.NoteUnusable("/tornado?ticket=1", start)
 	o.NoteUnusable("/tornado?ticket=2", start)
 	for _, tt := range []struct {
@@ -21,7 +20,6 @@ func TestUnusableCompressionPausesTheBackendButNotForGood(t *testing.T) {
 	}{
 		{"/tornado?ticket=3", 0, false},
 		{"/unknown", 0, false},
-		{"/node?user=2", 0, true},
 		{"/unknown", unusableBackendPause, true},
 		{"/tornado", unusableBackendPause, false},
 		{"/tornado", unusablePathPause, true},
@@ -32,6 +30,23 @@ func TestUnusableCompressionPausesTheBackendButNotForGood(t *testing.T) {
 	}
 	if reports != 1 {
 		t.Errorf("%d reports, want 1", reports)
+	}
+}
+
+func TestBackendThatHasAgreedKeepsCompressionOnOtherPaths(t *testing.T) {
+	now := time.Unix(1_800_000_000, 0)
+	for name, isAgreedFirst := range map[string]bool{"agreed before": true, "agreed in a handshake under way": false} {
+		var o CompressionOffers
+		if isAgreedFirst {
+			o.NoteAgreed(now)
+		}
+		o.NoteUnusable("/tornado", now)
+		if !isAgreedFirst {
+			o.NoteAgreed(now)
+		}
+		if o.Allows("/tornado", now) || !o.Allows("/new", now) {
+			t.Errorf("%s: the pause is not limited to the unusable path", name)
+		}
 	}
 }
 

@@ -173,7 +173,9 @@ func (h handshake) Data(p []byte) {
 	if err == nil && h.redirected(r) {
 		return
 	}
-	if err == nil && d.offer != nil && h.handleRefusedOffer(r.Status) {
+	if err == nil && r.Status == http.StatusBadRequest && d.shake.Deflate {
+		d.offer.isRefused = true
+		h.redialWithoutDeflate()
 		return
 	}
 	var protocol string
@@ -196,8 +198,11 @@ func (h handshake) Data(p []byte) {
 	if c := s.recv.Pair(); c != nil {
 		c.HandshakeAccepted(r, protocol)
 	}
-	if d.shake.Deflated {
-		d.offer.record.NoteAgreed(d.offer.target)
+	switch {
+	case d.shake.Deflated:
+		d.offer.record.NoteAgreed(s.Worker().Loop.Now())
+	case d.offer != nil && d.offer.isRefused: // only this success shows that the offer was at fault, and not the client
+		d.offer.record.NoteRefused(d.offer.target, s.Worker().Loop.Now())
 	}
 	d.deflates = d.shake.Deflated
 	d.shake, d.offer = nil, nil
@@ -295,22 +300,6 @@ type leaving struct{ *Conn }
 
 // Data discards what the backend sends after its redirect.
 func (leaving) Data([]byte) {}
-
-// handleRefusedOffer dials again without compression if the backend responded to the offer with 400, and reports
-// whether it did. If the second handshake gets another status, the backend is recorded as refusing compression.
-func (h handshake) handleRefusedOffer(status int) (hasRedialed bool) {
-	d, isBadRequest := h.extra.dialed, status == http.StatusBadRequest
-	switch {
-	case isBadRequest && d.shake.Deflate:
-		d.offer.isRefused = true
-		h.redialWithoutDeflate()
-		return true
-	case !isBadRequest && d.offer.isRefused:
-		d.offer.isRefused = false
-		d.offer.record.NoteRefused(d.offer.target, h.Worker().Loop.Now())
-	}
-	return false
-}
 
 // redialWithoutDeflate repeats the handshake on a new connection. The receiver learns nothing of the first one, and
 // its response does not count against the backend.

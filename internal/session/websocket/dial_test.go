@@ -74,8 +74,8 @@ func TestInterimAnswersBeforeTheUpgrade(t *testing.T) {
 	}
 }
 
-// The second handshake fails in each case, as it does if the first has spent a ticket.
-func TestFailedOfferIsRememberedAlthoughTheSecondDialFails(t *testing.T) {
+// The second handshake fails in each case, as it does if the first has spent a ticket. A 400 may then be the client's fault.
+func TestOnlyUnusableCompressionIsRememberedIfTheSecondDialFails(t *testing.T) {
 	const (
 		redirect   = "HTTP/1.1 302 Found\r\nLocation: /b\r\n\r\n"
 		keeps      = "HTTP/1.1 101 X\r\nUpgrade: websocket\r\nConnection: Upgrade\r\nSec-WebSocket-Extensions: permessage-deflate\r\nSec-WebSocket-Accept: KEY\r\n\r\n"
@@ -88,7 +88,7 @@ func TestFailedOfferIsRememberedAlthoughTheSecondDialFails(t *testing.T) {
 	}{
 		"keeps its context":     {[]string{keeps, forbidden}, false, false},
 		"behind a redirect":     {[]string{redirect, keeps, forbidden}, false, false},
-		"refuses the offer":     {[]string{badRequest, forbidden}, false, true},
+		"refuses the client":    {[]string{badRequest, forbidden}, true, true},
 		"refuses the handshake": {[]string{badRequest, badRequest}, true, true},
 	} {
 		t.Run(name, func(t *testing.T) {
