@@ -41,7 +41,7 @@ func (d *Directory) placeAvoiding(g *group, q *Query, near bool) *Target {
 		return trial
 	}
 	t := d.place(g, q, near)
-	if d.hasMissed(g, q, t) {
+	if !d.isEligible(g, q, t, onPolicy) {
 		return d.scan(g.all, q, t)
 	}
 	return t

@@ -14,6 +14,7 @@
 // Members also report what becomes of their clients (reports.go). Once a second,
 // [Directory.Assess] turns the reports into one verdict on each service of a
 // member (verdicts.go), and a pick reads only that verdict (avoidance.go).
+// What speaks against a target for one client is in eligibility.go.
 //
 // A [Target] carries its redirect addresses ready for copying
 // ([Target.AppendURI]); an [Affinity] reads and writes the cookie that brings

@@ -27,7 +27,7 @@ func (d *Directory) near(g *group, q *Query) *Target {
 		hi++
 	}
 	here := g.targets[lo+d.intn(hi-lo)]
-	if d.hasMissed(g, q, here) {
+	if !d.isEligible(g, q, here, onPolicy) {
 		return d.drawOther(g, q, here)
 	}
 	if !d.keeps(g, q, here) {
@@ -170,7 +170,7 @@ func (g *group) surplus() int {
 // than here's, which serves the client if there is none.
 func (d *Directory) drawOther(g *group, q *Query, here *Target) *Target {
 	for range drawTries {
-		if t := d.once(g, q, LeastConnections); t.Member != here.Member && !d.hasMissed(g, q, t) && !q.isOverShare(t) {
+		if t := d.once(g, q, LeastConnections); t.Member != here.Member && d.isEligible(g, q, t, onLoad) {
 			return t
 		}
 	}

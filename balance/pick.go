@@ -5,7 +5,6 @@ import (
 	"crypto/sha256"
 	"math/bits"
 	"net/netip"
-	"slices"
 	"sort"
 	"sync/atomic"
 	"time"
@@ -115,19 +114,6 @@ func (g *group) ahead(n uint32) *group {
 	return &c
 }
 
-// hasMissed reports whether the client has been sent to t's member and has not got in, so that it should go elsewhere.
-func (d *Directory) hasMissed(g *group, q *Query, t *Target) bool {
-	return q.isBack(t) || d.closed(g, q.Visitor, t)
-}
-
-// isBack reports whether the client was at t's member moments ago and did not get in. Most clients that return so soon open a
-// second connection, or had a short one. So it takes a failed probe of the member, or many returns in a row.
-func (q *Query) isBack(t *Target) bool {
-	n := q.Cookie.returned(&t.ids)
-	isRefused := n > 0 && t.load.hasProbeFailed.Load()
-	return isRefused || n > maxReturns || slices.Contains(q.Avoid, t.Member)
-}
-
 // byCookie returns the target that the client's cookie asks for, or nil.
 func (d *Directory) byCookie(g *group, q *Query, near bool) *Target {
 	if q.Affinity == NoAffinity {
@@ -139,7 +125,7 @@ func (d *Directory) byCookie(g *group, q *Query, near bool) *Target {
 		if t == nil && g.all != nil {
 			t = d.ofMember(g.all, q, &q.Cookie.found[i])
 		}
-		if t != nil && d.whyNotByCookie(g, q, t, near) == "" {
+		if t != nil && d.isEligible(g, q, t, cookieBasis(near)) {
 			return t
 		}
 	}
@@ -170,29 +156,6 @@ func (d *Directory) byWeight(targets []*Target) *Target {
 	return chosen
 }
 
-// whyNotByCookie says why the client's cookie does not lead to t, whose member it names. It is empty if the cookie does.
-func (d *Directory) whyNotByCookie(g *group, q *Query, t *Target, near bool) string {
-	v := t.verdict(near)
-	staysAnyway := t.Local && !v.IsAvoided // unless the policy relays it
-	switch {
-	case near && q.Affinity == ByFreeCookie && staysAnyway:
-		return "the policy decides, because <kz:balancer.affinity> is auto"
-	case near && q.Affinity == ByFreeCookie && !t.Local:
-		return "following it would need a relay; set <kz:balancer.affinity> to cookie to allow that"
-	case g.standing != Active:
-		return g.standing.Reason()
-	case q.isAffinityReleased(t, v):
-		return "the client has already been sent there while it is ill"
-	case q.isBack(t):
-		return "the client has just come back from there"
-	case d.isAwaited(q, t) && d.closed(g, q.Visitor, t):
-		return "the client was sent there and has not arrived"
-	case d.even.Load() && g.busier(q, t, d.staleBefore()):
-		return "its member is busier than the others, and <kz:rebalance.rate> is set"
-	}
-	return ""
-}
-
 // byAddress returns the target that the client's address asks for, or nil.
 func (d *Directory) byAddress(g *group, q *Query) *Target {
 	if q.Affinity == ByCookieOrAddress && q.Client.IsValid() {
@@ -212,10 +175,10 @@ func (g *group) find(id *cookieID) (lo, hi int) {
 	return lo, hi
 }
 
-// draw applies the policy, and overrules one that keeps choosing members that the client has missed.
+// draw applies the policy, and overrules one that keeps choosing targets that are not eligible.
 func (d *Directory) draw(g *group, q *Query) *Target {
 	for range drawTries {
-		if t := d.once(g, q, q.Policy); len(g.targets) == 1 || !d.hasMissed(g, q, t) {
+		if t := d.once(g, q, q.Policy); len(g.targets) == 1 || d.isEligible(g, q, t, onPolicy) {
 			return t
 		}
 	}
@@ -224,15 +187,15 @@ func (d *Directory) draw(g *group, q *Query) *Target {
 
 const drawTries = 8
 
-// scan searches from a random position for a target that is neither missed nor
-// of last's member. When there is none it returns last, or a random target if
+// scan searches from a random position for an eligible target that is not
+// on last's member. When there is none it returns last, or a random target if
 // last is nil.
 func (d *Directory) scan(g *group, q *Query, last *Target) *Target {
 	n := len(g.targets)
 	first := d.intn(n)
 	for i := range n {
 		t := g.targets[(first+i)%n]
-		if !d.hasMissed(g, q, t) && (last == nil || t.Member != last.Member) {
+		if d.isEligible(g, q, t, onPolicy) && (last == nil || t.Member != last.Member) {
 			return t
 		}
 	}
@@ -318,7 +281,7 @@ func (d *Directory) rendezvous(g *group, q *Query) *Target {
 	for pass := 0; pass < 2 && best == nil; pass++ {
 		for i, t := range g.targets {
 			again := i > 0 && g.targets[i-1].Member == t.Member
-			if again || t.ids.aff == nil || d.hasMissed(g, q, t) {
+			if again || t.ids.aff == nil || !d.isEligible(g, q, t, onPolicy) {
 				continue
 			}
 			// The second pass answers when every member allowed is over the bound.

@@ -66,7 +66,7 @@ func (d *Directory) Why(q *Query, x *Prospect, near bool, chosen *Target) string
 	isAvoided, isChosen := slices.Contains(g.avoided, x.Target), x.Target == chosen
 	avoided := "its member is avoided, because " + x.Outcomes.Symptom()
 	if q.Affinity != NoAffinity && q.Cookie.Outcome(x.Target) == Hit {
-		why := d.whyNotByCookie(g, q, x.Target, near)
+		why := d.whyIneligible(g, q, x.Target, cookieBasis(near))
 		switch {
 		case why == "" && isAvoided && isChosen:
 			return avoided + ", but the affinity cookie names it, and the client stays until it has been sent there during a lasting verdict"
@@ -85,7 +85,7 @@ func (d *Directory) Why(q *Query, x *Prospect, near bool, chosen *Target) string
 		return avoided + ", and other targets are healthy"
 	case isChosen:
 		return ""
-	case d.hasMissed(g, q, x.Target):
+	case !d.isEligible(g, q, x.Target, onPolicy):
 		return "a client with this address was sent there and has not arrived"
 	case q.isOverShare(x.Target) && d.goesByLoad(q, near):
 		return "load does not prefer its member, which has lately had far more than its turn of the new clients"
