@@ -49,8 +49,7 @@ func (d *Directory) keeps(g *group, q *Query, here *Target) bool {
 	return !g.busier(q, here, d.staleBefore())
 }
 
-// busier reports whether t's member has more load than the mean of all in g and an
-// eighth, which leaves room for chance.
+// busier reports whether the load of t's member exceeds the mean of all in g; see [exceedsMean].
 func (g *group) busier(q *Query, t *Target, stale int64) bool {
 	sum, n := g.total(q, stale)
 	load := g.loadOf(t, stale)
@@ -63,8 +62,12 @@ func (g *group) busier(q *Query, t *Target, stale int64) bool {
 	if t.Local && t.load.entryRole() != soleEntry {
 		sum += g.unseenRelays(sum / n)
 	}
-	return 8*n*load > 9*sum
+	return exceedsMean(load, sum, n)
 }
+
+// exceedsMean reports whether load is more than an eighth above the mean of n loads that add up to sum. The margin leaves
+// room for chance.
+func exceedsMean[N int | uint64](load, sum, n N) bool { return 8*n*load > 9*sum }
 
 // firstRelays is how many clients a member passes on before it allows for unseen growth. They tell the others that clients
 // enter here too; see [Directory.NoteRelay]. Otherwise the member that relays first would get no relay, and go on alone.
@@ -143,7 +146,7 @@ func (d *Directory) DefersMove(q *Query) bool {
 			own = conns
 		}
 	}
-	return own*n > sum && own > least+max(1, least/8)
+	return own*n > sum && own > least+1 && exceedsMean(own, least, 1)
 }
 
 func (g *group) surplus() int {
@@ -160,7 +163,7 @@ func (g *group) surplus() int {
 		sum += conns
 		n++
 	}
-	if g.standing != Active || 8*n*own <= 9*sum {
+	if g.standing != Active || !exceedsMean(own, sum, n) {
 		return 0
 	}
 	return own - (sum+n-1)/n // rounded up, or a remainder of clients would be passed around forever
