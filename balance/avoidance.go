@@ -11,9 +11,10 @@ import (
 )
 
 // This file applies the results of passive health checking (verdicts.go) to a pick. An unhealthy target is avoided,
-// which means that it gets no new clients. Three kinds of clients still reach it: those whose affinity cookie names
-// it, trial clients that test whether it has recovered, and those that have failed to connect to the healthy targets.
-// Before a verdict, a few of its clients may be sent elsewhere as controls.
+// which means that it gets no new clients. Three kinds of clients still reach it: those whose affinity cookie names it,
+// trial clients that test whether it has recovered, and those that have failed to connect to the healthy targets.
+// Before a target is declared unhealthy, a few of its clients may be sent elsewhere as a control group, to test whether
+// other members can serve them.
 
 // recordFor returns the health record that decides whether t is avoided. near is true if this member serves or relays
 // the client instead of redirecting it. Such a client need not reach t by itself, so lost redirects do not count
@@ -47,7 +48,7 @@ func (d *Directory) placeAvoiding(g *group, q *Query, near bool) *Target {
 	return t
 }
 
-// claimTrial returns an avoided target whose recovery this client is to test, as in a half-open circuit breaker, or
+// claimTrial returns an avoided target whose recovery this client should test, as in a half-open circuit breaker, or
 // nil. It uses only a client that the policy would send there anyway, so an unhealthy member never gets more clients
 // than it would if it were healthy.
 func (d *Directory) claimTrial(g *group, q *Query, near bool) *Target {
@@ -82,8 +83,8 @@ func (r *healthRecord) isTrialDue(now int64) bool {
 	return r.verdict.Load().IsAvoided && r.nextTrial.Load() <= now
 }
 
-// claimControl reports whether the client that would go to t is to be sent elsewhere as a control. That shows whether
-// other members would serve the clients that t fails.
+// claimControl reports whether a client that would go to t should be sent elsewhere as a control, as in an experiment.
+// The result shows whether other members can serve the clients that t fails.
 func (q *Query) claimControl(t *Target, near bool) bool {
 	r := t.sessions
 	if !near && !q.MayNotArrive && t.arrived.isControlDue.Load() {
@@ -98,12 +99,12 @@ func (q *Query) claimControl(t *Target, near bool) bool {
 
 // isAffinityReleased reports whether a sticky client may be sent elsewhere, although its cookie names the unhealthy
 // target t, whose health state is v. That is the case once t has been avoided for longer than a deploy takes, and the
-// client has tried t during that period. The timestamp in its cookie shows that to all balancers, and an attempt bit to
-// this one.
+// client has tried t during that period. Any balancer can tell from the cookie's timestamp that the client has tried,
+// and this one also from [healthRecord.attempts].
 //
 // A web page makes many requests at once, so a plain HTTP client is released only if t was still failing backSoon
 // seconds after the timestamp in its cookie. A client that opens two WebSockets at once can still be released from a
-// member that has just been repaired, and so can one that has only got a 4xx there.
+// member that has just been repaired, and so can one that has only received a 4xx response there.
 func (q *Query) isAffinityReleased(t *Target, v *outcomes.Verdict) bool {
 	if !v.ReleasesAffinity {
 		return false
@@ -116,11 +117,11 @@ func (q *Query) isAffinityReleased(t *Target, v *outcomes.Verdict) bool {
 	return !q.IsPlain || !date.Add(backSoon*time.Second).After(v.LastFailure)
 }
 
-// noteAttempt remembers a client that is served at or relayed to t, if t is avoided and the client's cookie names it.
-// Chromium stores no cookie from a refused handshake, so the timestamp would never show that attempt.
+// noteAttempt records that a client is served at or relayed to t, if t is avoided and the client's cookie names it.
+// Chromium stores no cookie from a rejected handshake, so the cookie's timestamp would never show that attempt.
 //
-// Neighbors at one address whose cookies date from the same second share a bit. So the first seconds of a verdict do not
-// count: they are when all other clients use their old cookie for the last time.
+// Clients with the same address and the same cookie timestamp share a bit. Attempts are therefore not recorded in the
+// first seconds after t became unhealthy, when all other clients are using their old cookie for the last time.
 func (q *Query) noteAttempt(t *Target) {
 	if t.verdict(true).IsLasting && q.Cookie.Outcome(t) == Hit {
 		word, bit := q.attemptBit(t)
@@ -137,7 +138,8 @@ func (q *Query) attemptBit(t *Target) (word *atomic.Uint64, bit uint64) {
 	return &words[hash/64%len(words)], 1 << (hash % 64)
 }
 
-// NeedsAddress reports whether a pick for q needs [Query.Client], which may take a system call to find out.
+// NeedsAddress reports whether a pick for q needs the client's IP address, [Query.Client]. Finding that address may
+// cost a system call.
 func (d *Directory) NeedsAddress(q *Query) bool {
 	return q.Affinity == ByCookieOrAddress || q.Cookie.n > 0 && d.table.Load().hasFailing
 }

@@ -2,18 +2,18 @@ package balance
 
 import "slices"
 
-// Evidence against a target applies in two steps. What holds for all clients is built into the table (table.go): a group
-// has only the targets of the best standing, and lists those that a verdict avoids separately. What depends on the client
-// is in this file, and a pick asks [Directory.isEligible] about each target that it considers.
+// Targets are filtered in two steps. Conditions that apply to all clients are built into the table (table.go): a group
+// has only the targets with the best [Standing], and lists unhealthy ones separately. Conditions that depend on the
+// client are in this file, and a pick calls [Directory.isEligible] for each target that it considers.
 
-// A basis is the reason why a pick considers a target. It decides which evidence counts.
+// A basis is the reason why a pick considers a target. It decides which eligibility checks apply.
 type basis uint8
 
 const (
-	onPolicy     basis = iota // The policy or the client's address leads there.
-	onLoad                    // The target is to relieve this member.
-	onCookie                  // The affinity cookie of a client that will be redirected names the target's member.
-	onNearCookie              // The cookie of a client that stays connected to this member does.
+	onPolicy     basis = iota // the load balancing policy, or the hash of the client's address, selects the target
+	onLoad                    // the target would take load off this member
+	onCookie                  // the affinity cookie names the target's member, and the client will be redirected
+	onNearCookie              // the affinity cookie names the target's member, and the client will be served here or relayed
 )
 
 func cookieBasis(near bool) basis {
@@ -28,7 +28,7 @@ func (d *Directory) isEligible(g *group, q *Query, t *Target, on basis) bool {
 	return d.whyIneligible(g, q, t, on) == ""
 }
 
-// whyIneligible says why the client of q should not be sent to t. It is empty if the client may go there.
+// whyIneligible returns the reason why the client of q should not be sent to t, or "" if it may go there.
 func (d *Directory) whyIneligible(g *group, q *Query, t *Target, on basis) string {
 	isSticky := on >= onCookie
 	if isSticky {
@@ -60,8 +60,9 @@ func (d *Directory) whyIneligible(g *group, q *Query, t *Target, on basis) strin
 	return ""
 }
 
-// isBack reports whether the client was at t's member moments ago and did not get in. Most clients that return so soon
-// open a second connection, or had a short one. So it takes a failed probe of the member, or many returns in a row.
+// isBack reports whether the client was sent to t's member moments ago and has failed to connect there. Most clients
+// that come back so soon are only opening a second connection, or had a short one. So the result is true only if a
+// probe of the member has failed too, the client has come back many times in a row, or Query.Avoid lists the member.
 func (q *Query) isBack(t *Target) bool {
 	n := q.Cookie.returned(&t.ids)
 	isRefused := n > 0 && t.load.hasProbeFailed.Load()

@@ -30,7 +30,7 @@ type AffinityMode uint8
 
 // The affinity modes.
 const (
-	ByCookie          AffinityMode = iota // default
+	ByCookie          AffinityMode = iota // follow the cookie; the zero value, but the option defaults to ByFreeCookie
 	NoAffinity                            // every request on its own
 	ByCookieOrAddress                     // cookie, else rendezvous hash of the client's prefix
 	ByFreeCookie                          // cookie, but not where obeying it takes a tunnel
