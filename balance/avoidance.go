@@ -16,32 +16,34 @@ import (
 // Before a target is declared unhealthy, a few of its clients may be sent elsewhere as a control group, to test whether
 // other members can serve them.
 
-// recordFor returns the health record that decides whether t is avoided. near is true if this member serves or relays
+// recordFor returns the health record that decides whether t is avoided. isProxied is true if this member serves or relays
 // the client instead of redirecting it. Such a client need not reach t by itself, so lost redirects do not count
 // against t.
-func (t *Target) recordFor(near bool) *healthRecord {
-	if near || t.sessions.verdict.Load().IsAvoided {
+func (t *Target) recordFor(isProxied bool) *healthRecord {
+	if isProxied || t.sessions.verdict.Load().IsAvoided {
 		return t.sessions
 	}
 	return t.arrived
 }
 
 // verdict returns the current health state of t, from the record that [Target.recordFor] selects. It takes no lock.
-func (t *Target) verdict(near bool) *outcomes.Verdict { return t.recordFor(near).verdict.Load() }
+func (t *Target) verdict(isProxied bool) *outcomes.Verdict {
+	return t.recordFor(isProxied).verdict.Load()
+}
 
-// placeAvoiding chooses a target in a group where some targets are avoided as unhealthy. It returns a healthy one,
+// pickAvoidingUnhealthy chooses a target in a group where some targets are avoided as unhealthy. It returns a healthy one,
 // unless the client is a recovery trial, or has failed to connect to the healthy ones.
-func (d *Directory) placeAvoiding(g *group, q *Query, near bool) *Target {
+func (d *Directory) pickAvoidingUnhealthy(g *group, q *Query, isProxied bool) *Target {
 	// A client that keeps coming back from a healthy member may be able to reach only an avoided one, as through a VPN.
 	keepsReturning := slices.ContainsFunc(g.targets, func(t *Target) bool { return q.Cookie.returned(&t.ids) > maxReturns })
 	if keepsReturning {
-		return d.place(g.all, q, near)
+		return d.place(g.all, q, isProxied)
 	}
-	trial := d.claimTrial(g, q, near)
+	trial := d.claimTrial(g, q, isProxied)
 	if trial != nil {
 		return trial
 	}
-	t := d.place(g, q, near)
+	t := d.place(g, q, isProxied)
 	if !d.isEligible(g, q, t, onPolicy) {
 		return d.scan(g.all, q, t)
 	}
@@ -51,10 +53,10 @@ func (d *Directory) placeAvoiding(g *group, q *Query, near bool) *Target {
 // claimTrial returns an avoided target whose recovery this client should test, as in a half-open circuit breaker, or
 // nil. It uses only a client that the policy would send there anyway, so an unhealthy member never gets more clients
 // than it would if it were healthy.
-func (d *Directory) claimTrial(g *group, q *Query, near bool) *Target {
+func (d *Directory) claimTrial(g *group, q *Query, isProxied bool) *Target {
 	now := monotonic.Nanos(d.o.now())
 	awaitsTrial := func(t *Target) bool {
-		r := t.recordFor(near)
+		r := t.recordFor(isProxied)
 		isInconclusive := q.MayNotArrive && r == t.arrived
 		// If the affinity cookie names t, this pick has already decided against following it. A trial must not undo that.
 		isLeavingTarget := q.Cookie.Outcome(t) == Hit
@@ -63,14 +65,14 @@ func (d *Directory) claimTrial(g *group, q *Query, near bool) *Target {
 	if q.IsMoving || !slices.ContainsFunc(g.avoided, awaitsTrial) {
 		return nil
 	}
-	t := d.place(g.all, q, near)
+	t := d.place(g.all, q, isProxied)
 	if !awaitsTrial(t) {
 		return nil
 	}
 	if q.Preview > 0 {
 		return t
 	}
-	dueAt := t.recordFor(near).nextTrial.Swap(now + int64(t.verdict(near).TrialInterval))
+	dueAt := t.recordFor(isProxied).nextTrial.Swap(now + int64(t.verdict(isProxied).TrialInterval))
 	if dueAt > now {
 		// Another event loop has claimed this trial first.
 		return nil
@@ -83,11 +85,11 @@ func (r *healthRecord) isTrialDue(now int64) bool {
 	return r.verdict.Load().IsAvoided && r.nextTrial.Load() <= now
 }
 
-// claimControl reports whether a client that would go to t should be sent elsewhere as a control, as in an experiment.
-// The result shows whether other members can serve the clients that t fails.
-func (q *Query) claimControl(t *Target, near bool) bool {
+// claimControl reports whether the client that would go to t is to be sent elsewhere as a control. That shows whether
+// other members would serve the clients that t fails.
+func (q *Query) claimControl(t *Target, isProxied bool) bool {
 	r := t.sessions
-	if !near && !q.MayNotArrive && t.arrived.isControlDue.Load() {
+	if !isProxied && !q.MayNotArrive && t.arrived.isControlDue.Load() {
 		r = t.arrived
 	}
 	if !r.isControlDue.Load() {
@@ -152,9 +154,9 @@ func (c *Cookie) NeedsNewTimestamp(t *Target) bool {
 	return v.IsAvoided && c.Outcome(t) == Hit && c.date(&t.ids).Before(v.Since)
 }
 
-// isOverShare reports whether t has received far more new clients than other targets, and yet has fewer connections
+// isDroppingClients reports whether t has received far more new clients than other targets, and yet has fewer connections
 // than average. It is probably dropping them, so its low load must not attract this client. The result is false for a
 // client that is being rebalanced, because rebalancing has its own limits.
-func (q *Query) isOverShare(t *Target) bool {
-	return !q.IsMoving && t.sessions.verdict.Load().HasHadItsTurns
+func (q *Query) isDroppingClients(t *Target) bool {
+	return !q.IsMoving && t.sessions.verdict.Load().ExceedsShare
 }

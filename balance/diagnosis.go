@@ -12,9 +12,9 @@ import (
 type Diagnosis struct {
 	// Member is the ID of the cluster member.
 	Member string
-	// Illness is [Failing] if a service fails its clients, [Unreached] if redirected clients do not arrive, and [Active]
+	// Condition is [Failing] if a service fails its clients, [Unreached] if redirected clients do not arrive, and [Active]
 	// if the member is healthy.
-	Illness Standing
+	Condition Standing
 	// IsAvoided is true if balancers send no new clients to the member. An unhealthy member is not avoided if balancers
 	// are configured only to observe, or if it takes no clients anyway.
 	IsAvoided bool
@@ -35,7 +35,7 @@ type Diagnosis struct {
 func (x *Diagnosis) SuccessRate() *float64 {
 	share, ok := x.total.Share()
 	switch {
-	case x.Illness != Active:
+	case x.Condition != Active:
 		share = 0
 	case !ok:
 		return nil
@@ -45,17 +45,17 @@ func (x *Diagnosis) SuccessRate() *float64 {
 	return &share
 }
 
-// Symptom returns a phrase for logs and alarms that says why the member or target is unhealthy, or "" if it is
+// Reason returns a phrase for logs and alarms that says why the member or target is unhealthy, or "" if it is
 // healthy.
-func (x *Diagnosis) Symptom() string {
+func (x *Diagnosis) Reason() string {
 	cause := ""
 	if x.Limit != "" {
 		cause = " at the limit " + x.Limit
 	}
 	switch {
-	case x.Illness == Active:
+	case x.Condition == Active:
 		return ""
-	case x.Illness == Unreached:
+	case x.Condition == Unreached:
 		return fmt.Sprintf("the last %d clients redirected to it have not arrived", x.Streak)
 	case x.Service == "":
 		return fmt.Sprintf("its last %d clients have failed%s", x.Streak, cause)
@@ -70,9 +70,9 @@ func (t *Target) diagnose() Diagnosis {
 	sessions, arrived := &t.sessions.assessment, &t.arrived.assessment
 	switch {
 	case sessions.IsIll:
-		x.Illness, x.Streak, x.Limit = Failing, sessions.Streak(), t.sessions.estimate.Limit.Option()
+		x.Condition, x.Streak, x.Limit = Failing, sessions.Streak(), t.sessions.estimate.Limit.Option()
 	case arrived.IsIll:
-		x.Illness, x.Streak = Unreached, arrived.Streak()
+		x.Condition, x.Streak = Unreached, arrived.Streak()
 	}
 	x.IsAvoided = sessions.IsAvoided || arrived.IsAvoided
 	return x

@@ -40,7 +40,7 @@ func TestDiagnosesOfMembersAndTargets(t *testing.T) {
 		_, targets := viewer.Survey()
 		i := slices.IndexFunc(targets[echo], func(p Prospect) bool { return p.Member == subject.id })
 		for _, a := range []Diagnosis{viewer.Diagnoses()[2], targets[echo][i].Outcomes} {
-			if got := describeShare(a.SuccessRate()); got != c.share || a.Illness != c.avoided || (a.Streak > 0) != (c.avoided != Active) {
+			if got := describeShare(a.SuccessRate()); got != c.share || a.Condition != c.avoided || (a.Streak > 0) != (c.avoided != Active) {
 				t.Errorf("%s: share %s of %+v, want %s and standing %d", name, got, a, c.share, c.avoided)
 			}
 		}
@@ -62,11 +62,11 @@ func TestMemberAddsUpItsServices(t *testing.T) {
 func TestSymptoms(t *testing.T) {
 	for want, a := range map[string]Diagnosis{
 		"":                                 {},
-		"its last 230 clients have failed": {Illness: Failing, Streak: 230},
-		"the last 12 clients of its service chat have failed":   {Illness: Failing, Streak: 12, Service: "chat"},
-		"the last 13 clients redirected to it have not arrived": {Illness: Unreached, Streak: 13},
+		"its last 230 clients have failed": {Condition: Failing, Streak: 230},
+		"the last 12 clients of its service chat have failed":   {Condition: Failing, Streak: 12, Service: "chat"},
+		"the last 13 clients redirected to it have not arrived": {Condition: Unreached, Streak: 13},
 	} {
-		if got := a.Symptom(); got != want {
+		if got := a.Reason(); got != want {
 			t.Errorf("got %q, want %q", got, want)
 		}
 	}

@@ -122,7 +122,7 @@ func (d *Directory) Set(id string, a *Advert) {
 	old := m.advert
 	m.advert = &own
 	if old == nil {
-		d.recordReturn(id)
+		d.recordRejoin(id)
 	}
 	m.load.sample(&own, monotonic.Nanos(d.o.now()), m.self)
 	if old != nil && sameOffer(old, &own) {
@@ -185,7 +185,7 @@ func (d *Directory) SetLink(id string, up bool) {
 		if down {
 			d.recordLoss(m)
 		} else {
-			d.recordReturn(id)
+			d.recordRejoin(id)
 		}
 		d.swap()
 	}

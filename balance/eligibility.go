@@ -10,15 +10,15 @@ import "slices"
 type basis uint8
 
 const (
-	onPolicy     basis = iota // the load balancing policy, or the hash of the client's address, selects the target
-	onLoad                    // the target would take load off this member
-	onCookie                  // the affinity cookie names the target's member, and the client will be redirected
-	onNearCookie              // the affinity cookie names the target's member, and the client will be served here or relayed
+	onPolicy        basis = iota // The policy or the client's address leads there.
+	onLoad                       // The target is to relieve this member.
+	onCookie                     // The affinity cookie of a client that will be redirected names the target's member.
+	onProxiedCookie              // The cookie of a client that stays connected to this member does.
 )
 
-func cookieBasis(near bool) basis {
-	if near {
-		return onNearCookie
+func cookieBasis(isProxied bool) basis {
+	if isProxied {
+		return onProxiedCookie
 	}
 	return onCookie
 }
@@ -32,9 +32,9 @@ func (d *Directory) isEligible(g *group, q *Query, t *Target, on basis) bool {
 func (d *Directory) whyIneligible(g *group, q *Query, t *Target, on basis) string {
 	isSticky := on >= onCookie
 	if isSticky {
-		near := on == onNearCookie
-		v := t.verdict(near)
-		isOptional := near && q.Affinity == ByFreeCookie
+		isProxied := on == onProxiedCookie
+		v := t.verdict(isProxied)
+		isOptional := isProxied && q.Affinity == ByFreeCookie
 		switch {
 		case isOptional && t.Local && !v.IsAvoided:
 			return "the policy decides, because <kz:balancer.affinity> is auto"
@@ -47,12 +47,12 @@ func (d *Directory) whyIneligible(g *group, q *Query, t *Target, on basis) strin
 		}
 	}
 	switch {
-	case q.isBack(t):
+	case q.hasJustFailedAt(t):
 		return "the client has just come back from there"
 	case (!isSticky || d.isAwaited(q, t)) && d.closed(g, q.Visitor, t):
 		return "the client was sent there and has not arrived"
 	case on == onPolicy:
-	case on == onLoad && q.isOverShare(t):
+	case on == onLoad && q.isDroppingClients(t):
 		return "its member has lately had far more than its turn of the new clients"
 	case isSticky && d.even.Load() && g.busier(q, t, d.staleBefore()):
 		return "its member is busier than the others, and <kz:rebalance.rate> is set"
@@ -60,10 +60,9 @@ func (d *Directory) whyIneligible(g *group, q *Query, t *Target, on basis) strin
 	return ""
 }
 
-// isBack reports whether the client was sent to t's member moments ago and has failed to connect there. Most clients
-// that come back so soon are only opening a second connection, or had a short one. So the result is true only if a
-// probe of the member has failed too, the client has come back many times in a row, or Query.Avoid lists the member.
-func (q *Query) isBack(t *Target) bool {
+// hasJustFailedAt reports whether the client was at t's member moments ago and did not get in. Most clients that return so soon
+// open a second connection, or had a short one. So it takes a failed probe of the member, or many returns in a row.
+func (q *Query) hasJustFailedAt(t *Target) bool {
 	n := q.Cookie.returned(&t.ids)
 	isRefused := n > 0 && t.load.hasProbeFailed.Load()
 	return isRefused || n > maxReturns || slices.Contains(q.Avoid, t.Member)

@@ -122,7 +122,7 @@ func (s manualScenario) play(t *testing.T) string {
 	for _, x := range d.Diagnoses() {
 		avoided += int(truth(x.IsAvoided))
 	}
-	alarm := map[Standing]string{Active: "none", Failing: "member_failing", Unreached: "member_unreached"}[d.Diagnoses()[s.size-1].Illness]
+	alarm := map[Standing]string{Active: "none", Failing: "member_failing", Unreached: "member_unreached"}[d.Diagnoses()[s.size-1].Condition]
 	isSentThere := mustPick(t, d, &Query{Balancer: echo, Cookie: cookie, Policy: Local, IsMoving: true}).Member == f.ill.id
 	return fmt.Sprintf("alarm=%s avoided=%d sent-to-A=%t", alarm, avoided, isSentThere)
 }

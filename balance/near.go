@@ -31,7 +31,7 @@ func (d *Directory) near(g *group, q *Query) *Target {
 		return d.drawOther(g, q, here)
 	}
 	if !d.keeps(g, q, here) {
-		if t := d.drawOther(g, q, here); !q.isOverShare(t) {
+		if t := d.drawOther(g, q, here); !q.isDroppingClients(t) {
 			return t
 		}
 	}

@@ -90,7 +90,7 @@ func (d *Directory) choose(g *group, q *Query, near bool) *Target {
 		return t
 	}
 	if g.all != nil {
-		return d.placeAvoiding(g, q, near)
+		return d.pickAvoidingUnhealthy(g, q, near)
 	}
 	return d.place(g, q, near)
 }
@@ -223,7 +223,7 @@ func (d *Directory) once(g *group, q *Query, p Policy) *Target {
 
 // lighter returns a unless b has less load, and load may prefer it.
 func (d *Directory) lighter(g *group, q *Query, a, b *Target) *Target {
-	if stale := d.staleBefore(); g.loadOf(b, stale) < g.loadOf(a, stale) && !q.isOverShare(b) {
+	if stale := d.staleBefore(); g.loadOf(b, stale) < g.loadOf(a, stale) && !q.isDroppingClients(b) {
 		return b
 	}
 	return a
@@ -307,7 +307,7 @@ func (g *group) bound(q *Query, stale int64) uint64 {
 // prefer, whose emptiness would make the others seem busy.
 func (g *group) total(q *Query, stale int64) (sum, members uint64) {
 	for i, t := range g.targets {
-		if (i == 0 || g.targets[i-1].Member != t.Member) && !q.isOverShare(t) {
+		if (i == 0 || g.targets[i-1].Member != t.Member) && !q.isDroppingClients(t) {
 			sum += g.loadOf(t, stale)
 			members++
 		}

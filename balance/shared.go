@@ -12,8 +12,8 @@ import (
 // A sharedOffer is the target of one of several members that advertise the same URI.
 type sharedOffer struct {
 	target *Target
-	// near says whether the target is available to clients that this member serves or relays.
-	near Standing
+	// proxiedStanding says whether the target is available to clients that this member serves or relays.
+	proxiedStanding Standing
 	// standing says whether the target is available to redirected clients.
 	standing Standing
 }
@@ -23,7 +23,7 @@ type sharedOffer struct {
 // that is more available to redirected clients.
 func (s sharedOffer) isBetter(other sharedOffer) bool {
 	return cmp.Or(
-		cmp.Compare(s.near, other.near),
+		cmp.Compare(s.proxiedStanding, other.proxiedStanding),
 		cmp.Compare(truth(other.target.Local), truth(s.target.Local)),
 		cmp.Compare(s.standing, other.standing),
 	) < 0

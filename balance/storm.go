@@ -39,9 +39,9 @@ func (d *Directory) recordLoss(m *member) {
 	d.losses.update(now)
 }
 
-// recordReturn records that a lost member is back. That ends its reconnect storm, so that it gets its share of clients
+// recordRejoin records that a lost member is back. That ends its reconnect storm, so that it gets its share of clients
 // again. The caller must hold Directory.mu.
-func (d *Directory) recordReturn(id string) {
+func (d *Directory) recordRejoin(id string) {
 	delete(d.losses.until, id)
 	d.losses.update(d.o.now())
 }

@@ -21,7 +21,7 @@ type Prospect struct {
 // Reason says in words what speaks against the target's standing, "" for [Active].
 func (x *Prospect) Reason() string {
 	if x.Standing == Failing || x.Standing == Unreached {
-		return x.Outcomes.Symptom()
+		return x.Outcomes.Reason()
 	}
 	return x.Standing.Reason()
 }
@@ -64,7 +64,7 @@ func (d *Directory) Why(q *Query, x *Prospect, near bool, chosen *Target) string
 		return whyNotListed(q, x, near)
 	}
 	isAvoided, isChosen := slices.Contains(g.avoided, x.Target), x.Target == chosen
-	avoided := "its member is avoided, because " + x.Outcomes.Symptom()
+	avoided := "its member is avoided, because " + x.Outcomes.Reason()
 	if q.Affinity != NoAffinity && q.Cookie.Outcome(x.Target) == Hit {
 		why := d.whyIneligible(g, q, x.Target, cookieBasis(near))
 		switch {
@@ -87,7 +87,7 @@ func (d *Directory) Why(q *Query, x *Prospect, near bool, chosen *Target) string
 		return ""
 	case !d.isEligible(g, q, x.Target, onPolicy):
 		return "a client with this address was sent there and has not arrived"
-	case q.isOverShare(x.Target) && d.goesByLoad(q, near):
+	case q.isDroppingClients(x.Target) && d.goesByLoad(q, near):
 		return "load does not prefer its member, which has lately had far more than its turn of the new clients"
 	}
 	return ""

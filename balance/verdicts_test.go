@@ -169,7 +169,7 @@ func TestObservingDivertsNobody(t *testing.T) {
 	if n := f.count(30*time.Second, 20); 4*n.atLast < n.attempts || f.avoided() != "" {
 		t.Errorf("the ill member gets %d of %d clients", n.atLast, n.attempts)
 	}
-	if x := f.members[0].Diagnoses()[2]; x.Illness != Failing || x.IsAvoided {
+	if x := f.members[0].Diagnoses()[2]; x.Condition != Failing || x.IsAvoided {
 		t.Errorf("its diagnosis is %+v", x)
 	}
 }

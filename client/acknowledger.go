@@ -27,7 +27,7 @@ const (
 type acknowledger struct {
 	step     int64         // bytes between two acknowledgements; 0 if the gateway accepts none
 	progress chan struct{} // signaled when the offset has grown
-	returned chan struct{} // signaled when the stream has been resumed
+	resumed  chan struct{} // signaled when the stream has been resumed
 
 	acked      atomic.Int64 // the offset last acknowledged to the gateway
 	hasArrived atomic.Bool  // the gateway has accepted at least one acknowledgement
@@ -35,7 +35,7 @@ type acknowledger struct {
 
 func newAcknowledger(h http.Header) acknowledger {
 	step, _ := strconv.ParseInt(h.Get(ackHeader), 10, 64) // 0 without the header
-	return acknowledger{step: step, progress: make(chan struct{}, 1), returned: make(chan struct{}, 1)}
+	return acknowledger{step: step, progress: make(chan struct{}, 1), resumed: make(chan struct{}, 1)}
 }
 
 // acknowledge sends the acknowledgements of s until the stream ends.
@@ -59,9 +59,9 @@ func (s *stream) acknowledge() {
 		isStray := status == http.StatusOK || status == http.StatusGone && !s.acks.hasArrived.Load()
 		if failures++; failures == maxAckFailures || isStray {
 			failures = 0
-			s.await(s.acks.returned, nil)
+			s.await(s.acks.resumed, nil)
 		}
-		sleep(s.ctx, returnDelay(failures, retryAfter, minAckWait))
+		sleep(s.ctx, resumeDelay(failures, retryAfter, minAckWait))
 	}
 }
 
@@ -81,7 +81,7 @@ func (s *stream) await(signal <-chan struct{}, timeout <-chan time.Time) {
 func (s *stream) notify(ctx context.Context, what string, isRetry bool) (status int, retryAfter time.Duration, err error) {
 	req := s.requestFor(ctx, what, 0)
 	req.Close = req.Close || isRetry
-	res, err := s.send(req, returnTimeout)
+	res, err := s.send(req, resumeTimeout)
 	if err != nil {
 		return 0, 0, err
 	}

@@ -89,16 +89,16 @@ func newConn(raw net.Conn, rest []byte, o *Options) *Conn {
 		suspicions: make(chan context.Context, 1),
 	}
 	c.inbox.open()
-	c.in = reader{raw: raw, buf: make([]byte, readBytes), rest: rest, heard: c.heard}
+	c.in = reader{raw: raw, buf: make([]byte, readBytes), rest: rest, heard: c.noteReceived}
 	c.in.lim = wsproto.Limits{Client: true, MaxMessage: o.MaxMessage}
-	watchBelowTLS(raw, c.heardPart)
-	c.heard()
+	watchBelowTLS(raw, c.notePartialRecord)
+	c.noteReceived()
 	return c
 }
 
 func (c *Conn) start() {
 	c.running.Go(c.receive)
-	c.running.Go(c.keep)
+	c.running.Go(c.keepalive)
 }
 
 // URI returns the URI of the member that answers, without the tokens this

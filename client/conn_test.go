@@ -283,7 +283,7 @@ func TestBusyPeerIsNotASilentOne(t *testing.T) {
 			time.Sleep(10 * time.Second)
 			p.echo()
 		})
-		if err := c.Write(t.Context(), Message{Data: make([]byte, 10*slowest)}); err != nil {
+		if err := c.Write(t.Context(), Message{Data: make([]byte, 10*minReadRate)}); err != nil {
 			t.Fatal(err)
 		}
 		time.Sleep(15 * time.Second)
@@ -295,14 +295,14 @@ func TestBusyPeerIsNotASilentOne(t *testing.T) {
 // What a peer says does not mean that it has read what is still on its way.
 func TestNewsDoesNotHurryALongMessage(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		const size = 64 * slowest / 2
+		const size = 64 * minReadRate / 2
 		c := dialTo(t, nil, func(p *peer) {
 			p.accept()
 			for second := range 64 {
 				if second%8 == 0 {
 					p.frame(wsproto.OpText, "news")
 				}
-				if _, err := io.CopyN(io.Discard, p.in, slowest/2); err != nil {
+				if _, err := io.CopyN(io.Discard, p.in, minReadRate/2); err != nil {
 					return
 				}
 				time.Sleep(time.Second)

@@ -130,7 +130,7 @@ func (c *Conn) deliver(m Message) bool {
 	}
 	c.held.Store(true)
 	defer func() {
-		c.heard()
+		c.noteReceived()
 		c.held.Store(false)
 	}()
 	tick := time.NewTicker(stallPollInterval)

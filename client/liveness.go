@@ -16,29 +16,29 @@ import (
 const progressHeader = "Kz-Progress"
 
 const (
-	// slowest is the read rate, in bytes per second, that is assumed for a peer that reports no progress.
-	slowest = 64 << 10
+	// minReadRate is the read rate, in bytes per second, that is assumed for a peer that reports no progress.
+	minReadRate = 64 << 10
 	// minBlocked is how long a write must take to count as blocked by the peer.
 	minBlocked = 250 * time.Millisecond
 )
 
 var errSilent = errors.New("peer silent")
 
-// A pulse records the last ping that was sent to a silent peer.
-type pulse struct {
-	heard int64 // when the silence began, as time since Conn.born
-	sent  time.Time
+// A pingRecord records the last ping that was sent to a silent peer.
+type pingRecord struct {
+	silentSince int64 // when the silence began, as time since Conn.born
+	sent        time.Time
 }
 
-// heard records that bytes have arrived.
-func (c *Conn) heard() {
+// noteReceived records that bytes have arrived.
+func (c *Conn) noteReceived() {
 	c.noteLife()
 	c.unread.Store(c.unsent.Load())
 }
 
-// heardPart records that a part of a TLS record has arrived. That postpones the timeout, but not the next ping, which
+// notePartialRecord records that a part of a TLS record has arrived. That postpones the timeout, but not the next ping, which
 // shows the peer that the client is alive.
-func (c *Conn) heardPart() {
+func (c *Conn) notePartialRecord() {
 	c.lastPart.Store(int64(time.Since(c.born)))
 	c.clearSuspicion()
 }
@@ -54,16 +54,16 @@ func (c *Conn) clearSuspicion() {
 	}
 }
 
-// keep is the keepalive goroutine. It pings a silent peer, responds to the peer's pings, and marks the connection as
+// keepalive is the keepalive goroutine. It pings a silent peer, responds to the peer's pings, and marks the connection as
 // suspect when nothing moves.
-func (c *Conn) keep() {
+func (c *Conn) keepalive() {
 	t := time.NewTimer(max(c.o.Ping, 0))
 	defer t.Stop()
 	due := t.C
 	if c.o.Ping < 0 {
 		due = nil
 	}
-	var last pulse
+	var last pingRecord
 	for {
 		select {
 		case <-c.done:
@@ -80,8 +80,8 @@ func (c *Conn) keep() {
 
 // check pings, suspects or fails the connection, depending on how long it has been silent. It returns the time until
 // the next check.
-func (c *Conn) check(last *pulse) time.Duration {
-	left := c.listen(last)
+func (c *Conn) check(last *pingRecord) time.Duration {
+	left := c.pingIfSilent(last)
 	if left > 0 {
 		c.clearSuspicion()
 		return left
@@ -106,9 +106,9 @@ func (c *Conn) suspect() {
 	c.suspicions <- silent
 }
 
-// listen pings the peer once per period of silence. It returns the time until it should be called again, or 0 or less
+// pingIfSilent pings the peer once per period of silence. It returns the time until it should be called again, or 0 or less
 // if the peer has timed out.
-func (c *Conn) listen(last *pulse) time.Duration {
+func (c *Conn) pingIfSilent(last *pingRecord) time.Duration {
 	heard := c.lastLife.Load()
 	silent := time.Since(c.born) - time.Duration(heard)
 	heard = max(heard, c.lastPart.Load()) // pings go on while a TLS record arrives slowly
@@ -124,19 +124,19 @@ func (c *Conn) listen(last *pulse) time.Duration {
 		return c.o.Ping
 	case silent < c.o.Ping:
 		return c.o.Ping - silent
-	case last.heard != heard || last.sent.IsZero():
-		*last = pulse{heard, time.Now()}
+	case last.silentSince != heard || last.sent.IsZero():
+		*last = pingRecord{heard, time.Now()}
 		c.owesPing.Store(true)
 		signal(c.controlDue)
 		return min(c.o.Ping, c.o.Pong)
 	}
 	sincePart := time.Since(c.born) - time.Duration(c.lastPart.Load())
-	return max(c.patience()-time.Since(last.sent), c.o.Ping+c.o.Pong-sincePart)
+	return max(c.pongTimeout()-time.Since(last.sent), c.o.Ping+c.o.Pong-sincePart)
 }
 
-// patience returns how long the peer may take to respond to a ping, allowing for the data that it has to read first.
-func (c *Conn) patience() time.Duration {
-	return c.o.Pong + min(time.Duration(c.unread.Load()/slowest)*time.Second, time.Minute)
+// pongTimeout returns how long the peer may take to respond to a ping, allowing for the data that it has to read first.
+func (c *Conn) pongTimeout() time.Duration {
+	return c.o.Pong + min(time.Duration(c.unread.Load()/minReadRate)*time.Second, time.Minute)
 }
 
 // pong queues the response to a ping, replacing any earlier one (RFC 6455 §5.5.3), so that the reader never waits for

@@ -114,8 +114,8 @@ func TestWebSocketReturnHonorsRetryAfter(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	s := &resumable{grace: time.Hour, dialer: d.forReturns("ID", nil)}
-	if _, end := s.comeBack(context.Background(), replacement{}); end == nil || len(arrivals) != 2 {
+	s := &resumable{grace: time.Hour, dialer: d.forResume("ID", nil)}
+	if _, end := s.resume(context.Background(), replacement{}); end == nil || len(arrivals) != 2 {
 		t.Fatalf("got %v after %d attempts", end, len(arrivals))
 	}
 	if first := <-arrivals; (<-arrivals).Sub(first) < time.Second {

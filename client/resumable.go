@@ -47,13 +47,13 @@ type resumable struct {
 	closing      *CloseError // set by Close; the last message of outbox is then the E message
 	isEnding     bool        // the service closed while the client was disconnected, and accepts no more messages
 	blocked      bool        // a Write waits for room in the window
-	asks         bool        // the gateway has yet to be told that a Write is blocked
-	received     tally
-	told         tally // the part of received that has been acknowledged to the gateway
+	owesQuery    bool        // the gateway has yet to be told that a Write is blocked
+	received     counters
+	reported     counters // the part of received that has been acknowledged to the gateway
 }
 
-// A tally counts messages and the window space that they use.
-type tally struct{ messages, cost uint64 }
+// A counters counts messages and the window space that they use.
+type counters struct{ messages, cost uint64 }
 
 // messageCost is the window space that a message uses in addition to its payload, in bytes.
 const messageCost = 16
@@ -77,7 +77,7 @@ func (d *dialer) beginSession(ctx context.Context, link *Conn) (*Conn, error) {
 	}
 	c := newConn(nil, nil, link.o)
 	c.uri, c.header, c.addr, c.follows, c.move, c.moves, c.session = link.uri, link.header, link.addr, link.follows, link.move, link.moves, s
-	s.conn, s.grace, s.dialer = c, time.Duration(graceMillis)*time.Millisecond, d.forReturns(id, c)
+	s.conn, s.grace, s.dialer = c, time.Duration(graceMillis)*time.Millisecond, d.forResume(id, c)
 	c.running.Go(func() { s.run(link) })
 	return c, nil
 }
@@ -134,18 +134,18 @@ func (s *resumable) run(link *Conn) {
 		if end = cmp.Or(end, next.end); end == nil {
 			s.dialer.blame(link.addr)
 			s.isAway.Store(true)
-			link, end = s.comeBack(ctx, next)
+			link, end = s.resume(ctx, next)
 			s.isAway.Store(link == nil)
 		} else if next.link != nil {
 			next.link.abandon()
 		}
 	}
-	s.conn.end(s.asAnswer(*end))
+	s.conn.end(s.asCloseResponse(*end))
 }
 
-// asAnswer adjusts the session's end if the application has called Close, so that it reads as the response to that
+// asCloseResponse adjusts the session's end if the application has called Close, so that it reads as the response to that
 // Close. If no message was ever sent, losing the link is no error, since there was nothing to confirm.
-func (s *resumable) asAnswer(end CloseError) *CloseError {
+func (s *resumable) asCloseResponse(end CloseError) *CloseError {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	switch own := s.closing; {

@@ -55,7 +55,7 @@ func (s *resumable) add(m Message) (added bool, err error) {
 		return false, s.conn.err
 	}
 	if len(s.outbox) > 0 && s.outboxCost+len(m.Data)+messageCost > s.window {
-		s.asks, s.blocked = s.asks || !s.blocked, true
+		s.owesQuery, s.blocked = s.owesQuery || !s.blocked, true
 		return false, nil
 	}
 	s.push(Message{m.Text, bytes.Clone(m.Data)})
@@ -108,7 +108,7 @@ func (s *resumable) send(ctx context.Context, link *Conn) {
 	tick := time.NewTicker(ackInterval)
 	defer tick.Stop()
 	s.mu.Lock()
-	first := s.control('A', "%d", s.told.messages) // shows the gateway that the client speaks the protocol
+	first := s.control('A', "%d", s.reported.messages) // shows the gateway that the client speaks the protocol
 	s.mu.Unlock()
 	for m, ok, isAckDue := first, true, false; ; m, ok = s.next(link, isAckDue) {
 		if isAckDue = false; ok {
@@ -133,31 +133,31 @@ func (s *resumable) send(ctx context.Context, link *Conn) {
 func (s *resumable) next(link *Conn, isAckDue bool) (m Message, ok bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	taken := s.taken()
-	switch untold := taken.cost - s.told.cost; {
+	taken := s.consumed()
+	switch untold := taken.cost - s.reported.cost; {
 	case untold >= uint64(s.window/4), isAckDue && (untold > 0 || link.in.isMidway.Load()):
-		s.told = taken
+		s.reported = taken
 		return s.control('A', "%d", taken.messages), true
 	case s.sent < len(s.outbox) && !s.isAway.Load() && (!s.isEnding || s.closing != nil):
 		s.sent++
 		return s.outbox[s.sent-1], true
-	case s.asks:
-		s.asks, s.told = false, taken
+	case s.owesQuery:
+		s.owesQuery, s.reported = false, taken
 		return s.control('Q', "%d", taken.messages), true
 	}
 	return m, false
 }
 
-// taken returns the messages that may be acknowledged: those that the application has read. While the application is
+// consumed returns the messages that may be acknowledged: those that the application has read. While the application is
 // blocked in Write or Close, the backend may be waiting for it to read, so unread messages count too, up to the limit
 // of the inbox. Held lock: mu.
-func (s *resumable) taken() tally {
+func (s *resumable) consumed() counters {
 	unread, bytes := s.conn.inbox.size()
 	if (s.blocked || s.closing != nil) && bytes < maxInboxBytes {
 		return s.received
 	}
-	if uint64(unread) > s.received.messages-s.told.messages {
-		return s.told
+	if uint64(unread) > s.received.messages-s.reported.messages {
+		return s.reported
 	}
-	return tally{s.received.messages - uint64(unread), s.received.cost - uint64(bytes+unread*messageCost)}
+	return counters{s.received.messages - uint64(unread), s.received.cost - uint64(bytes+unread*messageCost)}
 }

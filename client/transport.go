@@ -34,8 +34,8 @@ const (
 
 const defaultSilence = 15 * time.Second
 
-// returnTimeout is the timeout of the first attempt to resume a stream. Later attempts get up to eight times as long.
-const returnTimeout = 3 * time.Second
+// resumeTimeout is the timeout of the first attempt to resume a stream. Later attempts get up to eight times as long.
+const resumeTimeout = 3 * time.Second
 
 // maxRead bounds a read of a stream, in bytes. The reader of net/http returns only when the buffer is full or a chunk ends,
 // so a larger read would hide the progress of a slow link.
@@ -66,7 +66,7 @@ func (t *Transport) makeResumable(res *http.Response, req *http.Request, base ht
 		return
 	}
 	s := &stream{
-		base: base, request: returnRequest(req, id), secret: secret, key: res.Header.Get(keyHeader),
+		base: base, request: resumeRequest(req, id), secret: secret, key: res.Header.Get(keyHeader),
 		body: res.Body, acks: newAcknowledger(res.Header),
 		grace: time.Duration(graceMillis) * time.Millisecond, silence: cmp.Or(t.Silence, defaultSilence),
 	}
@@ -88,7 +88,7 @@ type stream struct {
 	secret, key    string // the key may be empty
 	grace, silence time.Duration
 	acks           acknowledger
-	returns        atomic.Uint64 // resume attempts so far
+	resumeAttempts atomic.Uint64 // resume attempts so far
 
 	ctx  context.Context // ends when the body is complete, closed or canceled
 	stop context.CancelFunc

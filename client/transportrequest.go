@@ -14,8 +14,8 @@ import (
 
 var errStalled = errors.New("no response, and the stream has stalled")
 
-// returnRequest returns the request that resumes the response to req. requestFor adds the offset.
-func returnRequest(req *http.Request, id string) *http.Request {
+// resumeRequest returns the request that resumes the response to req. requestFor adds the offset.
+func resumeRequest(req *http.Request, id string) *http.Request {
 	r := req.Clone(context.Background())
 	r.Method, r.Body, r.GetBody, r.ContentLength, r.TransferEncoding, r.Trailer = http.MethodGet, nil, nil, 0, nil, nil
 	for name := range r.Header {

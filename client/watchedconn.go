@@ -9,14 +9,14 @@ import (
 // up to 16 kB is complete, which on a slow link can exceed the keepalive timeout.
 type watchedConn struct {
 	net.Conn
-	heard func() // called when bytes arrive; nil during the handshake; owned by the reading goroutine
+	onRead func() // called when bytes arrive; nil during the handshake; owned by the reading goroutine
 }
 
 // Read implements [net.Conn].
 func (w *watchedConn) Read(p []byte) (int, error) {
 	n, err := w.Conn.Read(p)
-	if n > 0 && w.heard != nil {
-		w.heard()
+	if n > 0 && w.onRead != nil {
+		w.onRead()
 	}
 	return n, err
 }
@@ -26,7 +26,7 @@ func (w *watchedConn) Read(p []byte) (int, error) {
 func watchBelowTLS(c net.Conn, heard func()) {
 	if secure, ok := c.(*tls.Conn); ok {
 		if w, ok := secure.NetConn().(*watchedConn); ok {
-			w.heard = heard
+			w.onRead = heard
 			watchBelowTLS(w.Conn, heard)
 		}
 	}

@@ -88,7 +88,7 @@ func newCalls(o *Options) *calls {
 
 // take makes a call of an incoming stream.
 func (l *calls) take(s *stream) {
-	t := tls.Server(s, l.accepts)
+	t := tls.Server(s, l.serverConfig)
 	ctx, cancel := context.WithTimeout(context.Background(), callTimeout)
 	defer cancel()
 	if t.HandshakeContext(ctx) != nil {
@@ -153,7 +153,7 @@ func (c *Cluster) Dial(ctx context.Context, id string) (net.Conn, error) {
 	if err != nil {
 		return nil, fmt.Errorf("call to %s: %w", id, err)
 	}
-	t := tls.Client(s, c.calls.dials(name))
+	t := tls.Client(s, c.calls.clientConfig(name))
 	if _, err = s.Write([]byte{callByte}); err == nil {
 		err = t.HandshakeContext(ctx)
 	}

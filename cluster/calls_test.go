@@ -128,11 +128,11 @@ func TestCallsAreRefused(t *testing.T) {
 		_, err = io.ReadFull(s, make([]byte, 1)) // the caller's certificate is judged by now
 		return err
 	}
-	if err := dial(own.dials(nameOf(b.Self().Addr))); err == nil || !strings.Contains(err.Error(), "no application protocol") {
+	if err := dial(own.clientConfig(nameOf(b.Self().Addr))); err == nil || !strings.Contains(err.Error(), "no application protocol") {
 		t.Errorf("call that is meant for another member: %v", err)
 	}
 	// A stranger may have overheard the protocol's name, and shows a key of his own.
-	forged := own.dials(nameOf(a.Self().Addr))
+	forged := own.clientConfig(nameOf(a.Self().Addr))
 	forged.VerifyConnection = nil
 	forged.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) {
 		return &newCalls(&other).keys[0].cert, nil

@@ -50,7 +50,7 @@ func (c *Cluster) possibleMembers() []netip.AddrPort {
 
 // betterSource returns the source address from which the most peers are reachable. It returns zero if no peer is
 // reachable, or if any is reachable from own.
-func betterSource(own netip.Addr, peers []netip.AddrPort, sourceTo func(netip.AddrPort) netip.Addr, answers func(netip.AddrPort) bool) (best netip.Addr) {
+func betterSource(own netip.Addr, peers []netip.AddrPort, sourceTo func(netip.AddrPort) netip.Addr, isReachable func(netip.AddrPort) bool) (best netip.Addr) {
 	routes := make(map[netip.Addr][]netip.AddrPort)
 	for _, p := range peers {
 		if from := sourceTo(p); from.IsValid() && (from == own || !from.IsLoopback()) && len(routes[from]) < maxRouteProbes {
@@ -60,21 +60,21 @@ func betterSource(own netip.Addr, peers []netip.AddrPort, sourceTo func(netip.Ad
 	if len(routes) == 1 && routes[own] != nil {
 		return netip.Addr{}
 	}
-	answered := make(chan netip.Addr, len(peers))
+	reached := make(chan netip.Addr, len(peers))
 	var probes sync.WaitGroup
 	for from, list := range routes {
 		for _, p := range list {
 			probes.Go(func() {
-				if answers(p) {
-					answered <- from
+				if isReachable(p) {
+					reached <- from
 				}
 			})
 		}
 	}
 	probes.Wait()
-	close(answered)
+	close(reached)
 	votes := make(map[netip.Addr]int)
-	for from := range answered {
+	for from := range reached {
 		if from == own {
 			return netip.Addr{}
 		}

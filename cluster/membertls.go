@@ -22,8 +22,8 @@ type callKey struct {
 
 func newCallKey(secret []byte) callKey {
 	key := ed25519.NewKeyFromSeed(secret)
-	form := &x509.Certificate{SerialNumber: big.NewInt(1)}
-	der, err := x509.CreateCertificate(rand.Reader, form, form, key.Public(), key)
+	template := &x509.Certificate{SerialNumber: big.NewInt(1)}
+	der, err := x509.CreateCertificate(rand.Reader, template, template, key.Public(), key)
 	if err != nil {
 		panic(err) // the template is fixed
 	}
@@ -37,9 +37,9 @@ func (k *callKey) protocol(name string) string {
 	return hex.EncodeToString(h.Sum(nil)[:16])
 }
 
-// proved returns an error unless the peer's certificate has this key's public key. TLS has already verified that the
+// verifyPeer returns an error unless the peer's certificate has this key's public key. TLS has already verified that the
 // peer holds the matching private key.
-func (k *callKey) proved(s *tls.ConnectionState) error {
+func (k *callKey) verifyPeer(s *tls.ConnectionState) error {
 	theirs, ok := s.PeerCertificates[0].PublicKey.(ed25519.PublicKey)
 	if !ok || !theirs.Equal(k.cert.PrivateKey.(ed25519.PrivateKey).Public()) {
 		return errors.New("the other side has not proved the cluster key")
@@ -49,8 +49,8 @@ func (k *callKey) proved(s *tls.ConnectionState) error {
 
 // A memberTLS holds the TLS configuration with which members prove a cluster key to each other, for one purpose.
 type memberTLS struct {
-	keys    []callKey
-	accepts *tls.Config
+	keys         []callKey
+	serverConfig *tls.Config
 }
 
 // newMemberTLS derives separate keys for each purpose, so that a connection for one purpose cannot be used for another.
@@ -60,15 +60,15 @@ func newMemberTLS(purpose string, o *Options) *memberTLS {
 		l.keys = append(l.keys, newCallKey(secret))
 	}
 	name := nameOf(o.Advertise)
-	l.accepts = &tls.Config{
+	l.serverConfig = &tls.Config{
 		MinVersion: tls.VersionTLS13, SessionTicketsDisabled: true, ClientAuth: tls.RequireAnyClientCert,
 		NextProtos: l.protocols(name),
 	}
-	l.accepts.GetCertificate = func(hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
-		i := slices.IndexFunc(l.accepts.NextProtos, func(p string) bool { return slices.Contains(hello.SupportedProtos, p) })
+	l.serverConfig.GetCertificate = func(hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
+		i := slices.IndexFunc(l.serverConfig.NextProtos, func(p string) bool { return slices.Contains(hello.SupportedProtos, p) })
 		return &l.keys[max(i, 0)].cert, nil
 	}
-	l.accepts.VerifyConnection = func(s tls.ConnectionState) error { return l.proved(name, &s) }
+	l.serverConfig.VerifyConnection = func(s tls.ConnectionState) error { return l.verifyPeer(name, &s) }
 	return l
 }
 
@@ -88,24 +88,24 @@ func (l *memberTLS) chosen(name string, s *tls.ConnectionState) *callKey {
 	return &l.keys[i]
 }
 
-func (l *memberTLS) proved(name string, s *tls.ConnectionState) error {
+func (l *memberTLS) verifyPeer(name string, s *tls.ConnectionState) error {
 	k := l.chosen(name, s)
 	if k == nil {
 		return errors.New("no common cluster key")
 	}
-	return k.proved(s)
+	return k.verifyPeer(s)
 }
 
-// dials returns the client configuration for a connection to the named member. Use it for only one connection, because
+// clientConfig returns the client configuration for a connection to the named member. Use it for only one connection, because
 // it remembers the key that the server has chosen, and presents the same one.
-func (l *memberTLS) dials(name string) *tls.Config {
+func (l *memberTLS) clientConfig(name string) *tls.Config {
 	var k *callKey
 	return &tls.Config{
 		MinVersion: tls.VersionTLS13, NextProtos: l.protocols(name),
 		InsecureSkipVerify: true, // VerifyConnection checks the key instead; there is no CA
 		VerifyConnection: func(s tls.ConnectionState) error {
 			k = l.chosen(name, &s)
-			return l.proved(name, &s)
+			return l.verifyPeer(name, &s)
 		},
 		GetClientCertificate: func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return &k.cert, nil },
 	}

@@ -47,14 +47,14 @@ func TestRecordedCredentials(t *testing.T) {
 		"backend-relay-credentials": {c.backendRelays.memberTLS, BackendRelayByte},
 	} {
 		recorded.Test(t, recorded.Format{Name: name, Write: func() []byte {
-			return append(appendName([]byte{kind.first}, kind.dials(c.name).NextProtos[0]), kind.keys[0].cert.Certificate[0]...)
+			return append(appendName([]byte{kind.first}, kind.clientConfig(c.name).NextProtos[0]), kind.keys[0].cert.Certificate[0]...)
 		}, Read: func(b []byte) (any, error) {
 			protocol, der := cutName(b[1:])
 			cert, err := x509.ParseCertificate(der)
 			if err != nil {
 				return nil, err
 			}
-			err = kind.accepts.VerifyConnection(tls.ConnectionState{NegotiatedProtocol: protocol, PeerCertificates: []*x509.Certificate{cert}})
+			err = kind.serverConfig.VerifyConnection(tls.ConnectionState{NegotiatedProtocol: protocol, PeerCertificates: []*x509.Certificate{cert}})
 			return map[string]any{"first byte is known": b[0] == kind.first, "protocol": protocol}, err
 		}})
 	}
@@ -67,7 +67,7 @@ func TestRecordedSecret(t *testing.T) {
 		here, there := net.Pipe()
 		t.Cleanup(func() { here.Close() })
 		there.SetDeadline(time.Now().Add(patience))
-		return tls.Client(here, c.calls.secrets.dials(c.name)), tls.Server(there, c.calls.secrets.accepts)
+		return tls.Client(here, c.calls.secrets.clientConfig(c.name)), tls.Server(there, c.calls.secrets.serverConfig)
 	}
 	recorded.Test(t, recorded.Format{Name: "secret-message", Write: func() []byte {
 		client, server := connect()

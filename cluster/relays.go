@@ -52,10 +52,10 @@ func (c *Cluster) HandleRelays(handle func(net.Conn)) {
 }
 
 // RelayServerTLS returns the TLS configuration for incoming relays.
-func (c *Cluster) RelayServerTLS() *tls.Config { return c.relays.accepts }
+func (c *Cluster) RelayServerTLS() *tls.Config { return c.relays.serverConfig }
 
 // RelayClientTLS returns the TLS configuration for one relay to m.
-func (c *Cluster) RelayClientTLS(m Member) *tls.Config { return c.relays.dials(nameOf(m.Addr)) }
+func (c *Cluster) RelayClientTLS(m Member) *tls.Config { return c.relays.clientConfig(nameOf(m.Addr)) }
 
 // RelaySource returns the source address for dialing relays, so that the other members see this one's cluster address.
 // It is zero if any address will do.
@@ -73,7 +73,7 @@ const BackendRelayByte = 0x42
 // Without a cluster key anybody could complete that handshake, so all backend relays are then refused.
 func (c *Cluster) HandleBackendRelays(newHandler func(*tls.Config) func(net.Conn)) {
 	if len(c.o.Keys) > 0 {
-		handle := newHandler(c.backendRelays.accepts)
+		handle := newHandler(c.backendRelays.serverConfig)
 		c.backendRelays.handler.Store(&handle)
 	}
 	c.backendRelays.release()
@@ -81,5 +81,5 @@ func (c *Cluster) HandleBackendRelays(newHandler func(*tls.Config) func(net.Conn
 
 // BackendRelayTLS returns the TLS configuration for one backend relay to the member at addr.
 func (c *Cluster) BackendRelayTLS(addr netip.AddrPort) *tls.Config {
-	return c.backendRelays.dials(nameOf(addr))
+	return c.backendRelays.clientConfig(nameOf(addr))
 }

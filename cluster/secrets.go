@@ -40,7 +40,7 @@ func (x *secrets) take(s *stream) {
 	if respond == nil || *respond == nil {
 		return
 	}
-	t := tls.Server(s, x.accepts)
+	t := tls.Server(s, x.serverConfig)
 	_ = t.SetDeadline(time.Now().Add(secretTimeout))
 	if t.Handshake() != nil {
 		return
@@ -67,7 +67,7 @@ func (c *Cluster) AskSecret(ctx context.Context, id string, request []byte) ([]b
 	}
 	defer s.Close()
 	defer context.AfterFunc(ctx, func() { s.Close() })()
-	t := tls.Client(s, c.calls.secrets.dials(name))
+	t := tls.Client(s, c.calls.secrets.clientConfig(name))
 	_ = t.SetDeadline(time.Now().Add(secretTimeout))
 	if _, err := s.Write([]byte{secretByte}); err != nil {
 		return nil, err

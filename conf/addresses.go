@@ -143,7 +143,7 @@ func resolve(r Resolver, host, iface string) ([]netip.Addr, error) {
 			return nil, fmt.Errorf("cannot resolve %s: %w", host, err)
 		}
 	}
-	if found = resolver.InOrder(found); len(found) == 0 {
+	if found = resolver.IPv4First(found); len(found) == 0 {
 		return nil, fmt.Errorf("%s has no address", hostText(host, iface))
 	}
 	return found, nil

@@ -55,7 +55,7 @@ func (h *host) sources(networks ...netip.Prefix) (list []netip.Addr) {
 			}
 		}
 	}
-	return resolver.InOrder(list)
+	return resolver.IPv4First(list)
 }
 
 // checkSources holds kz:connect.source of a service against this host.

@@ -345,17 +345,17 @@ func (l *Loop) each(fn func(*Conn)) {
 	l.engine.table.each(l, fn)
 }
 
-// A KeptCarried is the snapshot of a [Carried], which its carrier saves across a reload.
-type KeptCarried struct {
+// A CarriedSnapshot is the snapshot of a [Carried], which its carrier saves across a reload.
+type CarriedSnapshot struct {
 	FD     int // as in the [Kept] of its conn
 	Unread []byte
 	Ended  bool
 	Reset  bool
 }
 
-// Keep returns the snapshot of x.
-func (x *Carried) Keep() KeptCarried {
-	k := KeptCarried{FD: int(x.c.fd), Ended: x.ended, Reset: x.reset}
+// Snapshot returns the snapshot of x.
+func (x *Carried) Snapshot() CarriedSnapshot {
+	k := CarriedSnapshot{FD: int(x.c.fd), Ended: x.ended, Reset: x.reset}
 	if x.unread != nil {
 		var held Kept
 		x.unread.keep(&held)
@@ -365,7 +365,7 @@ func (x *Carried) Keep() KeptCarried {
 }
 
 // Continue restores k into a new x. Its conn is then restored through [Kept.CarriedBy], or else x is abandoned.
-func (x *Carried) Continue(k *KeptCarried) {
+func (x *Carried) Continue(k *CarriedSnapshot) {
 	x.ended, x.reset = k.Ended, k.Reset
 	if len(k.Unread) > 0 {
 		x.hold(k.Unread)

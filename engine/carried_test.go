@@ -72,7 +72,7 @@ func carry(t *testing.T, l *Loop, room int, open func(*Conn) Handler) (k *carrie
 
 var pausingEcho = &funcs{
 	data: func(c *Conn, p []byte) {
-		if c.Write(p); c.Over() {
+		if c.Write(p); c.Congested() {
 			c.Pause()
 		}
 	},
@@ -246,14 +246,14 @@ func TestCarriedGoesOn(t *testing.T) {
 	old, said := start(t, Options{Loops: 1}).Loop(0), pattern(400_000)
 	k, c := carry(t, old, 0, pausingEcho.on)
 	var conn Kept
-	var held KeptCarried
+	var held CarriedSnapshot
 	turn(t, old, func() {
 		for p := bytes.Clone(said); len(p) > 0; p = p[10_000:] {
 			k.x.Receive(p[:10_000])
 		}
 		k.x.ReceiveEnd()
 	})
-	turn(t, old, func() { conn, _ = c.Keep(); held = k.x.Keep() })
+	turn(t, old, func() { conn, _ = c.Keep(); held = k.x.Snapshot() })
 	if len(conn.Pending) == 0 || len(held.Unread) == 0 || !conn.IsCarried() || held.FD != conn.FD {
 		t.Fatalf("%d bytes queued, %d unread, fds %d and %d", len(conn.Pending), len(held.Unread), conn.FD, held.FD)
 	}

@@ -136,7 +136,7 @@ func (c *Conn) Pending() int {
 
 // Over reports that the queue has been above HighWater and has not yet fallen
 // to LowWater. A producer that sees it stops and waits for Drained.
-func (c *Conn) Over() bool { return c.flags&flagOver != 0 }
+func (c *Conn) Congested() bool { return c.flags&flagOver != 0 }
 
 // HasEOF reports whether the handler has been told of the peer's FIN.
 func (c *Conn) HasEOF() bool { return c.flags&flagEOF != 0 }

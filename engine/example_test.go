@@ -25,7 +25,7 @@ func (s shout) Data(p []byte) {
 	}
 	s.c.Send(p)
 	s.c.SetTimeout(time.Minute)
-	if s.c.Over() {
+	if s.c.Congested() {
 		s.c.Pause()
 	}
 }

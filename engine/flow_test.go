@@ -170,7 +170,7 @@ func TestOwnHighWater(t *testing.T) {
 		if c.lowWater() != high/2 {
 			t.Errorf("low-water mark %d, want %d", c.lowWater(), high/2)
 		}
-		for !c.Over() {
+		for !c.Congested() {
 			if c.Pending() > high {
 				t.Errorf("%d bytes queued and not over %d", c.Pending(), high)
 				return
@@ -234,15 +234,15 @@ func TestBackPressureKeepsMemoryFlat(t *testing.T) {
 			data: func(c *Conn, p []byte) {
 				c.Write(p)
 				most = max(most, c.Pending())
-				if c.Over() {
+				if c.Congested() {
 					pauses++
 					c.Pause()
 				}
 			},
 			drained: func(c *Conn) {
 				drains++
-				if n := c.Pending(); n > high/2 || c.Over() {
-					t.Errorf("Drained with %d bytes queued, Over %v", n, c.Over())
+				if n := c.Pending(); n > high/2 || c.Congested() {
+					t.Errorf("Drained with %d bytes queued, Over %v", n, c.Congested())
 				}
 				c.Resume()
 			},
@@ -375,7 +375,7 @@ func TestRelayFlowControl(t *testing.T) {
 			return &funcs{
 				data: func(c *Conn, p []byte) {
 					(*dst).Write(p)
-					if (*dst).Over() {
+					if (*dst).Congested() {
 						c.Pause()
 					}
 				},

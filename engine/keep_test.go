@@ -35,7 +35,7 @@ func anyManner() manner { return manner{posts: rand.N(2) == 0, late: rand.N(2) =
 type keepingStream interface {
 	Loop() *Loop
 	Write(p []byte)
-	Over() bool
+	Congested() bool
 	Pause()
 	Resume()
 	SetTimeout(d time.Duration)
@@ -56,7 +56,7 @@ func (k *keeping) Data(p []byte) {
 
 func (k *keeping) answer(p []byte) {
 	k.s.Write(p)
-	if k.s.Over() {
+	if k.s.Congested() {
 		k.s.Pause()
 	}
 }

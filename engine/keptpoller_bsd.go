@@ -7,8 +7,8 @@ import (
 	"iter"
 )
 
-// KeepPoller returns nil: a kqueue does not survive execve.
-func (l *Loop) KeepPoller() *KeptPoller { return nil }
+// SnapshotPoller returns nil: a kqueue does not survive execve.
+func (l *Loop) SnapshotPoller() *KeptPoller { return nil }
 
 // ContinuePoller closes p.
 func (l *Loop) ContinuePoller(p *KeptPoller, _ iter.Seq[*Kept]) error {

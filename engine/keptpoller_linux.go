@@ -22,8 +22,8 @@ func (l *Loop) pollerField(name string) int {
 	return -1
 }
 
-// KeepPoller describes the poller of a frozen loop, or returns nil if it cannot be kept.
-func (l *Loop) KeepPoller() *KeptPoller {
+// SnapshotPoller describes the poller of a frozen loop, or returns nil if it cannot be kept.
+func (l *Loop) SnapshotPoller() *KeptPoller {
 	p := &KeptPoller{FD: l.epollFD()}
 	if p.FD < 0 {
 		return nil

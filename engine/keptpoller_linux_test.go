@@ -32,7 +32,7 @@ func TestLoopContinuesKeptPoller(t *testing.T) {
 			}
 		})
 		l.CatchUp()
-		poller = l.KeepPoller()
+		poller = l.SnapshotPoller()
 		l.each(func(c *Conn) {
 			k, _ := c.Keep()
 			k.Resume()

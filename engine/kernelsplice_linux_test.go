@@ -47,7 +47,7 @@ func (e *relayEnd) Data(p []byte) {
 }
 
 func (e *relayEnd) pauseIfOver() {
-	if e.other.c.Over() {
+	if e.other.c.Congested() {
 		e.c.Pause()
 	}
 }

@@ -88,7 +88,7 @@ func TestPipeSlowReader(t *testing.T) {
 	piece := make([]byte, 32<<10)
 	left := size
 	fill := func(c *Conn) {
-		for ; left > 0 && !c.Over(); left -= len(piece) {
+		for ; left > 0 && !c.Congested(); left -= len(piece) {
 			c.Send(piece)
 		}
 		if left == 0 {

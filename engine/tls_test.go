@@ -31,7 +31,7 @@ type testTransport interface {
 	Write([]byte)
 	Send([]byte)
 	Pending() int
-	Over() bool
+	Congested() bool
 	SetHighWater(int)
 	SetLimit(int)
 	Pause()
@@ -320,7 +320,7 @@ type tlsRelay struct {
 
 func (r *tlsRelay) Data(p []byte) {
 	r.c.Write(p)
-	if r.c.Over() {
+	if r.c.Congested() {
 		*r.pauses++
 		r.c.Pause()
 	}

@@ -101,7 +101,7 @@ func (t *TLS) DeliversWholeReads() bool { return t.ours() && t.c.DeliversWholeRe
 func (t *TLS) HasEOF() bool { return t.flags&(endOwed|endTold) == endOwed|endTold }
 
 // Over is [Conn.Over].
-func (t *TLS) Over() bool { return t.c.Over() }
+func (t *TLS) Congested() bool { return t.c.Congested() }
 
 // SetHighWater is [Conn.SetHighWater], in bytes of ciphertext.
 func (t *TLS) SetHighWater(n int) { t.c.SetHighWater(n) }

@@ -22,15 +22,15 @@ const (
 )
 
 const (
-	recentFor  = 13 * time.Second // How long a sender is remembered. It allows for one lost announcement.
+	senderTTL  = 13 * time.Second // How long a sender is remembered. It allows for one lost announcement.
 	maxSenders = 64               // The maximum number of remembered senders of each kind.
 )
 
 // senders records when each source address last sent an announcement. The zero value is ready to use, and safe for any
 // goroutine.
 type senders struct {
-	mu    sync.Mutex
-	heard [numSenders]map[netip.AddrPort]time.Time
+	mu       sync.Mutex
+	lastSeen [numSenders]map[netip.AddrPort]time.Time
 }
 
 // record classifies and stores the sender of a datagram. err is the result of parsing the datagram, and isOwn says that
@@ -49,10 +49,10 @@ func (s *senders) record(from netip.AddrPort, isOwn bool, err error) {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.heard[kind] == nil || len(s.heard[kind]) >= maxSenders {
-		s.heard[kind] = make(map[netip.AddrPort]time.Time)
+	if s.lastSeen[kind] == nil || len(s.lastSeen[kind]) >= maxSenders {
+		s.lastSeen[kind] = make(map[netip.AddrPort]time.Time)
 	}
-	s.heard[kind][from] = time.Now()
+	s.lastSeen[kind][from] = time.Now()
 }
 
 // Recent returns the sorted source addresses of the given kind that have sent an announcement in the last 13 s. A
@@ -60,6 +60,6 @@ func (s *senders) record(from netip.AddrPort, isOwn bool, err error) {
 func (s *senders) Recent(kind Sender) []netip.AddrPort {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	maps.DeleteFunc(s.heard[kind], func(_ netip.AddrPort, at time.Time) bool { return time.Since(at) > recentFor })
-	return slices.SortedFunc(maps.Keys(s.heard[kind]), netip.AddrPort.Compare)
+	maps.DeleteFunc(s.lastSeen[kind], func(_ netip.AddrPort, at time.Time) bool { return time.Since(at) > senderTTL })
+	return slices.SortedFunc(maps.Keys(s.lastSeen[kind]), netip.AddrPort.Compare)
 }

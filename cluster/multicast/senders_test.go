@@ -18,7 +18,7 @@ func TestSendersAreToldApartAndForgotten(t *testing.T) {
 					t.Errorf("after a sender of kind %d, those of kind %d are %v", want, kind, got)
 				}
 			}
-			time.Sleep(recentFor + time.Second)
+			time.Sleep(senderTTL + time.Second)
 		}
 	})
 }

@@ -17,7 +17,7 @@ import (
 )
 
 // rehearsalFlag is hidden: a reload uses it.
-const rehearsalFlag = run.RehearsalFlag
+const rehearsalFlag = run.PreflightFlag
 
 // tryBuild is the part of a start that check runs too.
 var tryBuild check.Builder = gateway.TryBuild
@@ -48,7 +48,7 @@ func runGateway(cmd *cobra.Command, f runFlags, reading conf.Options) error {
 	}
 	var err error
 	if f.rehearsal > 0 {
-		err = run.Rehearse(f.rehearsal, o)
+		err = run.Preflight(f.rehearsal, o)
 	} else {
 		err = run.Gateway(cmd.Context(), o)
 	}

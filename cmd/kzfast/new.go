@@ -210,7 +210,7 @@ func usualFile(firewall bool) string {
 }
 
 // isStream reports whether no other file can stand beside that one.
-func isStream(file string) bool { return file == "-" || outfile.Stream(file) }
+func isStream(file string) bool { return file == "-" || outfile.IsStream(file) }
 
 // isPEM reports whether file holds a key or a certificate, and so was meant for a flag.
 func isPEM(file string) bool {

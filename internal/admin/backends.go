@@ -15,9 +15,9 @@ import (
 	"github.com/kzfast/kzfast/internal/util/unixsock"
 )
 
-// drainBackEnd drains a backend on every member that uses it, since a restart affects them all, or only on the member
+// drainBackend drains a backend on every member that uses it, since a restart affects them all, or only on the member
 // given by the query parameter member. A backend such as localhost differs between hosts, so other hosts are skipped.
-func (s steering) drainBackEnd(r *http.Request) (any, error) {
+func (s steering) drainBackend(r *http.Request) (any, error) {
 	var req struct {
 		BackEnd  string `json:"backEnd"`
 		Service  string `json:"service,omitempty"`
@@ -50,8 +50,8 @@ func (s steering) drainBackEnd(r *http.Request) (any, error) {
 	return sum(append(replies, users.outdated...))
 }
 
-// undrainBackEnd reverses drainBackEnd, on the same members.
-func (s steering) undrainBackEnd(r *http.Request) (any, error) {
+// undrainBackend reverses drainBackend, on the same members.
+func (s steering) undrainBackend(r *http.Request) (any, error) {
 	var req struct {
 		BackEnd string `json:"backEnd"`
 		Service string `json:"service,omitempty"`
@@ -95,8 +95,8 @@ func isAgreed(replies []reply[api.Done]) bool {
 	})
 }
 
-// backEndUsers are the members that use a backend.
-type backEndUsers struct {
+// backendUsers are the members that use a backend.
+type backendUsers struct {
 	self   bool
 	others []api.Member
 	// outdated has errors for members that use the address's backend, but are too old to list its addresses.
@@ -107,7 +107,7 @@ var errNoAddresses = errors.New("its release cannot drain a single address: upgr
 
 // usersOf returns the members on which any service, or the given one, uses the backend or address uri. With orGone,
 // this member is also included if uri is a drained address that is no longer in DNS.
-func (s steering) usersOf(r *http.Request, uri, service string, orGone bool) (users backEndUsers, err error) {
+func (s steering) usersOf(r *http.Request, uri, service string, orGone bool) (users backendUsers, err error) {
 	self, others, err := s.scope(r, "all")
 	if err != nil {
 		return users, err
@@ -143,7 +143,7 @@ func (s steering) usersOf(r *http.Request, uri, service string, orGone bool) (us
 		}
 	}
 	if len(found) == 0 && !users.self {
-		return users, unknownBackEnd(uri, service, known)
+		return users, unknownBackend(uri, service, known)
 	}
 	hidesAddresses := func(v api.Service) bool {
 		return slices.ContainsFunc(v.BackEnds, func(b api.Target) bool {
@@ -158,7 +158,7 @@ func (s steering) usersOf(r *http.Request, uri, service string, orGone bool) (us
 	return users, nil
 }
 
-func unknownBackEnd(uri, service string, known []string) error {
+func unknownBackend(uri, service string, known []string) error {
 	p := &api.Problem{Status: http.StatusNotFound, Title: "no service has the backend " + uri, Detail: "no service has a backend"}
 	if service != "" {
 		p.Title = "service " + service + " has no backend " + uri

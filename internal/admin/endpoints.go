@@ -64,8 +64,8 @@ func (s *Server) endpoints() []endpoint {
 		{"POST /api/v1/services/{name}/restart", admin, steer.restartService},
 		{"POST /api/v1/balancer/targets/enable", admin, steer.enableTarget},
 		{"POST /api/v1/balancer/targets/disable", admin, steer.disableTarget},
-		{"POST /api/v1/backends/drain", admin, steer.drainBackEnd},
-		{"POST /api/v1/backends/undrain", admin, steer.undrainBackEnd},
+		{"POST /api/v1/backends/drain", admin, steer.drainBackend},
+		{"POST /api/v1/backends/undrain", admin, steer.undrainBackend},
 		{"PUT /api/v1/levels", admin, log.setLevel},
 
 		// Those of this member alone, for scripts and orchestrators that know nothing of the API.

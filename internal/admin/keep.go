@@ -31,7 +31,7 @@ func (s *Server) Keep() *Kept {
 	let, raised := s.Control.Keep(), s.alarms.Keep()
 	return &Kept{
 		History: s.history.Keep(), News: s.news.Keep(), Alarms: raised.Alarms, Plenty: raised.Plenty, Neighbours: s.others.keep(),
-		Series: s.scrape.Keep(),
+		Series: s.scrape.Snapshot(),
 		Secret: let.Secret, Ended: let.Ended, EndedSince: let.EndedSince, Invitations: let.Invitations,
 	}
 }

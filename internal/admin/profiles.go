@@ -107,22 +107,22 @@ func (s *others) openProfile(ctx context.Context, m api.Member, kind profiles.Ki
 	s.speaker(ctx).Introduce(q.Header)
 	transport := newTransport(s.o.Members)
 	transport.DisableKeepAlives, transport.ResponseHeaderTimeout = true, 0 // the header comes when the profile is complete
-	answer, err := transport.RoundTrip(q)
+	resp, err := transport.RoundTrip(q)
 	if err != nil {
 		return nil, &api.Problem{
 			Status: http.StatusBadGateway, Title: "member " + m.Title() + " sent no profile",
 			Detail: fmt.Sprintf("it is unreachable, or was stopped or upgraded meanwhile (%v)", err),
 		}
 	}
-	if answer.StatusCode == http.StatusOK {
-		return answer.Body, nil
+	if resp.StatusCode == http.StatusOK {
+		return resp.Body, nil
 	}
-	defer answer.Body.Close()
-	if isBusy(kind, answer.StatusCode, answer.Header) {
+	defer resp.Body.Close()
+	if isBusy(kind, resp.StatusCode, resp.Header) {
 		return nil, errProfileBusy
 	}
-	text, _ := io.ReadAll(io.LimitReader(answer.Body, maxAnswerBytes))
-	return nil, problemIn(answer.StatusCode, text)
+	text, _ := io.ReadAll(io.LimitReader(resp.Body, maxAnswerBytes))
+	return nil, problemIn(resp.StatusCode, text)
 }
 
 // isBusy reports whether net/http/pprof has refused a profile because the runtime is taking another one.

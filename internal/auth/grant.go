@@ -30,11 +30,11 @@ func (j *JWT) grantOf(claims map[string]any) *grant {
 	audiences, _ := claims["aud"].([]any)
 	issuer, _ := claims["iss"].(string)
 	switch {
-	case bare(issuer) != bare(j.Issuer):
-		j.say("token of another issuer refused", "iss", claims["iss"], "wanted", j.Issuer)
+	case normalizeIssuer(issuer) != normalizeIssuer(j.Issuer):
+		j.warnOnce("token of another issuer refused", "iss", claims["iss"], "wanted", j.Issuer)
 		return &grant{denial: WrongIssuer}
 	case claims["aud"] != j.Audience && !slices.Contains(audiences, any(j.Audience)):
-		j.say("token for another audience refused", "aud", claims["aud"], "wanted", j.Audience)
+		j.warnOnce("token for another audience refused", "aud", claims["aud"], "wanted", j.Audience)
 		return &grant{denial: WrongAudience}
 	case user == "":
 		return &grant{denial: NoUserClaim}

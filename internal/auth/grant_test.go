@@ -11,7 +11,7 @@ import (
 // age moves the last successful fetch and the last attempt into the past.
 func (j *JWT) age(got, asked time.Duration) {
 	s := j.state()
-	j.fetched.Store(&keyState{s.set, s.got.Add(-got), s.asked.Add(-asked)})
+	j.fetched.Store(&keyState{s.set, s.fetchedAt.Add(-got), s.attemptedAt.Add(-asked)})
 }
 
 func TestLargeTokenIsVerifiedOnceAndRecalledWithoutLocks(t *testing.T) {
@@ -29,10 +29,10 @@ func TestLargeTokenIsVerifiedOnceAndRecalledWithoutLocks(t *testing.T) {
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	set.known.mu.Lock()
-	defer set.known.mu.Unlock()
-	if got, err := m.Login(t.Context(), c); err != nil || !slices.Equal(got, want) || set.known.weight != minGrantBytes {
-		t.Errorf("got %v, %v with %d bytes cached; want %v", got, err, set.known.weight, want)
+	set.verified.mu.Lock()
+	defer set.verified.mu.Unlock()
+	if got, err := m.Login(t.Context(), c); err != nil || !slices.Equal(got, want) || set.verified.weight != minGrantBytes {
+		t.Errorf("got %v, %v with %d bytes cached; want %v", got, err, set.verified.weight, want)
 	}
 }
 
@@ -44,7 +44,7 @@ func TestGrantsAreBoundedInBytes(t *testing.T) {
 		set.remember(digest{byte(n), byte(n >> 8)}, g)
 	}
 	var held int
-	for range set.known.all {
+	for range set.verified.all {
 		held += roleBytes
 	}
 	if held > maxGrantBytes || held < maxGrantBytes/2 {

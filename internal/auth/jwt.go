@@ -36,15 +36,15 @@ type JWT struct {
 	fetched atomic.Pointer[keyState] // stored only within flight
 	missing missingKeys
 
-	mu   sync.Mutex // guards said
-	said map[string]bool
+	mu     sync.Mutex // guards said
+	warned map[string]bool
 }
 
 // A keyState is the outcome of the fetches so far.
 type keyState struct {
-	set   *keySet   // nil before the first success
-	got   time.Time // when set was fetched
-	asked time.Time // when the latest fetch ended, even if it failed
+	set         *keySet   // nil before the first success
+	fetchedAt   time.Time // when set was fetched
+	attemptedAt time.Time // when the latest fetch ended, even if it failed
 }
 
 func (j *JWT) state() keyState {
@@ -55,10 +55,10 @@ func (j *JWT) state() keyState {
 }
 
 const (
-	keysAge   = 15 * time.Minute // how long keys are cached, and so how long a withdrawn key stays valid
-	keysPause = 10 * time.Second // minimum time between two fetches, whatever keys tokens name
-	maxKeys   = 1 << 20          // maximum size of a key set, in bytes
-	clockSkew = 30 * time.Second // tolerated difference between the issuer's clock and ours
+	keysAge        = 15 * time.Minute // how long keys are cached, and so how long a withdrawn key stays valid
+	keysPause      = 10 * time.Second // minimum time between two fetches, whatever keys tokens name
+	maxKeySetBytes = 1 << 20          // maximum size of a key set, in bytes
+	clockSkew      = 30 * time.Second // tolerated difference between the issuer's clock and ours
 )
 
 // Login implements [Login].
@@ -67,9 +67,9 @@ func (j *JWT) Login(ctx context.Context, c *Credentials) ([]string, error) {
 		return nil, ErrRefused
 	}
 	hash := sha256.Sum256([]byte(c.Token))
-	set, current := j.held()
+	set, current := j.cachedKeys()
 	if current {
-		if g := set.known.get(hash); g != nil {
+		if g := set.verified.get(hash); g != nil {
 			return g.admit(c, time.Now())
 		}
 	}
@@ -77,8 +77,8 @@ func (j *JWT) Login(ctx context.Context, c *Credentials) ([]string, error) {
 	if !ok {
 		return nil, MalformedToken
 	}
-	proven := current && set.verifies(&token)
-	if !proven && !(current && set.has(token.kid)) {
+	verified := current && set.verifies(&token)
+	if !verified && !(current && set.has(token.kid)) {
 		key := keyNameOf(token.kid, c.Token)
 		if set == nil || !set.has(token.kid) {
 			j.missing.add(key)
@@ -91,15 +91,15 @@ func (j *JWT) Login(ctx context.Context, c *Credentials) ([]string, error) {
 			return nil, fmt.Errorf("keys of %s: %w", j.Issuer, err)
 		}
 		if latest != set || !current {
-			proven = latest.verifies(&token)
+			verified = latest.verifies(&token)
 		}
-		if !proven && !latest.has(token.kid) && latest.mayRotateTo(token.alg) && !j.missing.isConfirmedBy(key, latest) {
+		if !verified && !latest.has(token.kid) && latest.mayRotateTo(token.alg) && !j.missing.isConfirmedBy(key, latest) {
 			return nil, fmt.Errorf("keys of %s: %w", j.Issuer, cmp.Or(err, errKeyPending))
 		}
 		set = latest
 	}
 	switch {
-	case proven:
+	case verified:
 		return set.remember(hash, j.grantOf(readObject(token.claims))).admit(c, time.Now())
 	case !set.supports(token.alg):
 		return nil, UnsupportedAlgorithm
@@ -109,22 +109,22 @@ func (j *JWT) Login(ctx context.Context, c *Credentials) ([]string, error) {
 	return nil, UnknownKey
 }
 
-// bare returns an issuer without "https://" and a trailing slash, which issuers use inconsistently between their tokens
+// normalizeIssuer returns an issuer without "https://" and a trailing slash, which issuers use inconsistently between their tokens
 // and their documents.
-func bare(issuer string) string {
+func normalizeIssuer(issuer string) string {
 	return strings.TrimSuffix(strings.TrimPrefix(issuer, "https://"), "/")
 }
 
-// held returns the cached key set. current is false if there is none, or if it is time to fetch it again.
-func (j *JWT) held() (set *keySet, current bool) {
+// cachedKeys returns the cached key set. current is false if there is none, or if it is time to fetch it again.
+func (j *JWT) cachedKeys() (set *keySet, current bool) {
 	s := j.state()
-	return s.set, s.set != nil && (time.Since(s.got) < keysAge || time.Since(s.asked) < keysPause)
+	return s.set, s.set != nil && (time.Since(s.fetchedAt) < keysAge || time.Since(s.attemptedAt) < keysPause)
 }
 
 // keys fetches the issuer's keys, unless a fetch was made within keysPause. If the fetch fails, it returns the error
 // together with the previous keys, if any, which stay valid.
 func (j *JWT) keys(ctx context.Context) (*keySet, error) {
-	if s := j.state(); s.set != nil && time.Since(s.asked) < keysPause {
+	if s := j.state(); s.set != nil && time.Since(s.attemptedAt) < keysPause {
 		return s.set, nil
 	}
 	if err := mayAsk(ctx); err != nil {
@@ -137,13 +137,13 @@ func (j *JWT) keys(ctx context.Context) (*keySet, error) {
 			set.fetch = number
 		}
 		if err == nil && len(set.skipped) > 0 {
-			j.say("keys of login server skipped", "issuer", j.Issuer, "used", len(set.verifiers), "skipped", len(set.skipped), "reason", set.skipReasons())
+			j.warnOnce("keys of login server skipped", "issuer", j.Issuer, "used", len(set.verifiers), "skipped", len(set.skipped), "reason", set.skipReasons())
 		}
 		s := j.state()
-		s.asked = time.Now()
+		s.attemptedAt = time.Now()
 		if err == nil {
 			j.missing.addWithdrawn(s.set, set)
-			s.set, s.got = set, s.asked
+			s.set, s.fetchedAt = set, s.attemptedAt
 		}
 		j.fetched.Store(&s)
 		return nil, err
@@ -195,25 +195,25 @@ func (j *JWT) get(ctx context.Context, from string) ([]byte, error) {
 	if res.StatusCode != http.StatusOK {
 		return nil, fmt.Errorf("%s returned %s", from, res.Status)
 	}
-	return io.ReadAll(io.LimitReader(res.Body, maxKeys))
+	return io.ReadAll(io.LimitReader(res.Body, maxKeySetBytes))
 }
 
-// maxSaid bounds the distinct warnings that clients' tokens can cause for one issuer.
-const maxSaid = 16
+// maxWarnings bounds the distinct warnings that clients' tokens can cause for one issuer.
+const maxWarnings = 16
 
-// say logs a warning, once for each distinct message and attributes.
-func (j *JWT) say(what string, about ...any) {
+// warnOnce logs a warning, once for each distinct message and attributes.
+func (j *JWT) warnOnce(what string, about ...any) {
 	if j.Logger == nil {
 		return
 	}
 	key := fmt.Sprintln(append(about, what)...)
 	j.mu.Lock()
-	known := j.said[key] || len(j.said) >= maxSaid
+	known := j.warned[key] || len(j.warned) >= maxWarnings
 	if !known {
-		if j.said == nil {
-			j.said = make(map[string]bool)
+		if j.warned == nil {
+			j.warned = make(map[string]bool)
 		}
-		j.said[key] = true
+		j.warned[key] = true
 	}
 	j.mu.Unlock()
 	if !known {

@@ -255,7 +255,7 @@ func BenchmarkJWT(b *testing.B) {
 			b.ReportAllocs()
 			for n := 0; b.Loop(); n++ {
 				if set := m.state().set; !again && set != nil {
-					set.known = boundedMap[grant]{}
+					set.verified = boundedMap[grant]{}
 				}
 				if _, err := m.Login(b.Context(), tokens[n%len(tokens)]); err != nil {
 					b.Fatal(err)
@@ -333,14 +333,14 @@ func TestKnownTokenEnds(t *testing.T) {
 		t.Fatal(err)
 	}
 	set := m.state().set
-	if _, err := set.known.get(sha256.Sum256([]byte(c.Token))).admit(c, time.Now().Add(2*time.Second)); !errors.Is(err, TokenExpired) {
+	if _, err := set.verified.get(sha256.Sum256([]byte(c.Token))).admit(c, time.Now().Add(2*time.Second)); !errors.Is(err, TokenExpired) {
 		t.Errorf("after its end: %v", err)
 	}
 	for n := range maxGrantBytes/minGrantBytes + 10 {
 		set.remember(digest{byte(n), byte(n >> 8)}, new(grant))
 	}
-	if _, err := m.Login(t.Context(), i.sign(t, nil)); err != nil || set.known.weight > maxGrantBytes {
-		t.Errorf("%v, %d bytes known", err, set.known.weight)
+	if _, err := m.Login(t.Context(), i.sign(t, nil)); err != nil || set.verified.weight > maxGrantBytes {
+		t.Errorf("%v, %d bytes known", err, set.verified.weight)
 	}
 }
 

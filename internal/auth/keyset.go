@@ -18,7 +18,7 @@ type keySet struct {
 	verifiers []verifier // immutable, as is skipped
 	skipped   []string   // why other keys are not used
 
-	known boundedMap[grant] // verified tokens, by their hash
+	verified boundedMap[grant] // verified tokens, by their hash
 }
 
 // has reports whether the set has a key with that key ID, so that no new fetch is needed.
@@ -43,7 +43,7 @@ func (s *keySet) verifies(t *signedToken) bool {
 }
 
 func (s *keySet) remember(token digest, g *grant) *grant {
-	return s.known.add(token, g, g.size(), maxGrantBytes)
+	return s.verified.add(token, g, g.size(), maxGrantBytes)
 }
 
 // A verifier checks signatures with one key of an issuer.

@@ -153,12 +153,12 @@ func TestIssuerAndAudience(t *testing.T) {
 		}
 	}
 	m := i.module()
-	for n := range maxSaid + 5 {
+	for n := range maxWarnings + 5 {
 		m.Logger = slog.New(slog.DiscardHandler)
 		_, _ = m.Login(t.Context(), i.sign(t, map[string]any{"aud": fmt.Sprint(n)}))
 	}
-	if len(m.said) != maxSaid {
-		t.Errorf("%d things are said of tokens", len(m.said))
+	if len(m.warned) != maxWarnings {
+		t.Errorf("%d things are said of tokens", len(m.warned))
 	}
 }
 

@@ -32,7 +32,7 @@ func (b *BackEnd) addresses() (list []address) {
 		case i >= len(current):
 			a.state, a.reason = "retired", "it has left the DNS"
 		case replicas != nil, !e.InRotation() && whole.inRotation:
-			a.state, a.reason = "unused", e.Figures().Error
+			a.state, a.reason = "unused", e.Summary().Error
 		default:
 			a.state, a.reason = whole.state()
 		}
@@ -60,9 +60,9 @@ func (b *BackEnd) target() api.Target {
 		}
 	}
 	for _, a := range b.addresses() {
-		f, recent := a.Figures(), a.LastMinute()
+		f, recent := a.Summary(), a.LastMinute()
 		if b.service.isView() { // The rows of the http.proxy count all traffic.
-			f, recent = outage.Figures{Connections: int64(a.ViewLeases())}, upstream.Traffic{}
+			f, recent = outage.Summary{Connections: int64(a.ViewLeases())}, upstream.Traffic{}
 		}
 		row := api.Address{URI: b.AddressURI(a.Addr), State: a.state, Reason: a.reason, Sessions: int(f.Connections), Sent: f.Connects[outage.OK], LastMinute: trafficOf(recent)}
 		if until, ok := a.KeepsSessions(); ok {
@@ -120,7 +120,7 @@ func (s *Service) measureAddresses(e metrics.Emitter) {
 	service := s.Config.Name
 	e.Value(metrics.AddressesOmitted, float64(max(len(list)-maxMeasured, 0)), service)
 	for _, a := range list[:min(len(list), maxMeasured)] {
-		f, label := a.Figures(), unixsock.Format(a.Addr)
+		f, label := a.Summary(), unixsock.Format(a.Addr)
 		if !a.of.isDirect() {
 			label = a.of.uri.Authority()
 		}

@@ -19,8 +19,8 @@ import (
 	"github.com/kzfast/kzfast/internal/util/timeslice"
 )
 
-// mostNamed is the maximum number of backends that one alarm lists.
-const mostNamed = 5
+// maxNamedBackends is the maximum number of backends that one alarm lists.
+const maxNamedBackends = 5
 
 // failing maps each unhealthy condition of a backend to the name and wording of its alarm.
 var failing = []struct {
@@ -41,10 +41,10 @@ func (w *Monitor) Troubles(now time.Time) (list []api.Trouble) {
 		slicer.Step()
 		of := s.evaluate(now)
 		for _, f := range failing {
-			if ill := of[f.condition]; len(ill) > 0 {
-				t := s.trouble(ill, f.verb)
+			if unhealthy := of[f.condition]; len(unhealthy) > 0 {
+				t := s.trouble(unhealthy, f.verb)
 				t.Name, t.Lasts = f.name, report.MishapTime
-				if ill[0].local() { // A local address is a different server on each member.
+				if unhealthy[0].isLocal() { // A local address is a different server on each member.
 					t.About += " of " + w.Member
 				}
 				list = append(list, t)
@@ -67,7 +67,7 @@ func (w *Monitor) Troubles(now time.Time) (list []api.Trouble) {
 func (s *Service) evaluate(now time.Time) map[outage.Condition][]server {
 	allWell := true
 	for _, b := range s.List {
-		b.Look(now)
+		b.UpdateHealth(now)
 		allWell = allWell && b.Health().Condition == "" &&
 			!slices.ContainsFunc(b.Replicas(), func(e *upstream.Endpoint) bool { return e.Health().Condition != "" })
 	}
@@ -84,52 +84,52 @@ func (s *Service) evaluate(now time.Time) map[outage.Condition][]server {
 }
 
 // trouble returns the alarm for those backends of s that have the same unhealthy condition.
-func (s *Service) trouble(ill []server, verb string) (t api.Trouble) {
-	first, servers := ill[0].health, s.servers()
+func (s *Service) trouble(unhealthy []server, verb string) (t api.Trouble) {
+	first, servers := unhealthy[0].health, s.servers()
 	t.About, t.Severity, t.Since = s.Config.Name, api.Warning, first.Since
 	var which []string
-	for i, b := range ill {
+	for i, b := range unhealthy {
 		h := b.health
 		if h.Since.Before(t.Since) {
 			t.Since = h.Since
 		}
-		if i < mostNamed {
+		if i < maxNamedBackends {
 			which = append(which, fmt.Sprintf("%s (%s)", b.name, cmp.Or(h.Reason, "reason unknown")))
 		}
 	}
-	if len(ill) > mostNamed {
-		which = append(which, fmt.Sprintf("and %d more", len(ill)-mostNamed))
+	if len(unhealthy) > maxNamedBackends {
+		which = append(which, fmt.Sprintf("and %d more", len(unhealthy)-maxNamedBackends))
 	}
 	switch all := len(servers); {
 	case all == 1:
 		t.Text = fmt.Sprintf("the backend of service %s %s: %s", s.Config.Name, verb, which[0])
-	case len(ill) == 1:
+	case len(unhealthy) == 1:
 		t.Text = fmt.Sprintf("one of %d backends of service %s %s: %s", all, s.Config.Name, verb, which[0])
 	default:
-		t.Text = fmt.Sprintf("%d of %d backends of service %s: each %s: %s", len(ill), all, s.Config.Name, verb, strings.Join(which, ", "))
+		t.Text = fmt.Sprintf("%d of %d backends of service %s: each %s: %s", len(unhealthy), all, s.Config.Name, verb, strings.Join(which, ", "))
 	}
 	if first.Condition == outage.Down && !slices.ContainsFunc(servers, server.takesClients) {
 		var means string
-		t.Severity, means = s.withoutBackend()
+		t.Severity, means = s.outageEffect()
 		t.Text += "; " + means
 	} else if first.Condition == outage.Down && s.Config.Broadcast == nil {
-		t.Text += "; " + besideOthers(ill)
+		t.Text += "; " + partialOutageEffect(unhealthy)
 	}
-	t.Remedy = ill[0].remedy(first)
+	t.Remedy = unhealthy[0].remedy(first)
 	return t
 }
 
-// besideOthers returns the alarm text that says where new clients go while some backends are down. Without an active
+// partialOutageEffect returns the alarm text that says where new clients go while some backends are down. Without an active
 // health check, a backend that accepts connections stays in rotation.
-func besideOthers(down []server) string {
+func partialOutageEffect(down []server) string {
 	if slices.ContainsFunc(down, func(v server) bool { return v.inRotation }) {
 		return "new clients are still sent there"
 	}
 	return "new clients go to the other backends"
 }
 
-// withoutBackend returns the severity of the alarm, and the consequence for clients, when no backend of s works.
-func (s *Service) withoutBackend() (api.Severity, string) {
+// outageEffect returns the severity of the alarm, and the consequence for clients, when no backend of s works.
+func (s *Service) outageEffect() (api.Severity, string) {
 	switch {
 	case s.Config.Broadcast != nil:
 		return api.Critical, "its clients get no messages"
@@ -166,7 +166,7 @@ func (s *Service) lastResort() (best upstream.ClientOutcome) {
 
 // remedy returns advice for an unhealthy backend, with the position of its <connect> in the configuration.
 func (b *BackEnd) remedy(h upstream.Health) string {
-	at := b.all.connectAt(b.service.Config, b.uri)
+	at := b.monitor.connectAt(b.service.Config, b.uri)
 	switch h.Condition {
 	case outage.Slow:
 		return "check its load; <connect> is at " + report.Place(at)
@@ -182,8 +182,8 @@ func (b *BackEnd) remedy(h upstream.Health) string {
 	return report.RemedyAt(h.Reason, "<connect>", at)
 }
 
-// local reports whether the backend is on this host, so that its URI names a different server on each member.
-func (b *BackEnd) local() bool {
+// isLocal reports whether the backend is on this host, so that its URI names a different server on each member.
+func (b *BackEnd) isLocal() bool {
 	a, err := netip.ParseAddr(b.uri.Host)
 	return !b.reversed && (b.uri.Host == "localhost" || b.uri.Scheme == "pipe" || b.carrier.Socket != "" || err == nil && a.IsLoopback())
 }

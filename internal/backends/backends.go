@@ -26,9 +26,11 @@ type Monitor struct {
 	connects map[connectKey]conf.Pos // connects has the position of each <connect>; see connectAt.
 }
 
-// Through sets the function that reports whether a backend has its reverse tunnel. Failures do not count against a
+// SetTunnelCheck sets the function that reports whether a backend has its reverse tunnel. Failures do not count against a
 // backend without one, because a missing tunnel has its own alarm.
-func (w *Monitor) Through(reached func(*conf.Service, conf.URI) bool) { w.reached.Store(&reached) }
+func (w *Monitor) SetTunnelCheck(reached func(*conf.Service, conf.URI) bool) {
+	w.reached.Store(&reached)
+}
 
 // A Service holds the backends of one service.
 type Service struct {
@@ -46,7 +48,7 @@ type Service struct {
 // A BackEnd is one backend of a service, with its connect URI.
 type BackEnd struct {
 	*upstream.Backend
-	all      *Monitor
+	monitor  *Monitor
 	service  *Service
 	uri      conf.URI
 	carrier  conf.URI // carrier is the URI that is actually dialed.
@@ -68,7 +70,7 @@ func (w *Monitor) Watch(s *Service, pool *upstream.Pool, list []*upstream.Backen
 			uri = connects[at]
 		}
 		carrier := s.Config.Carrier(uri)
-		s.List = append(s.List, &BackEnd{Backend: b, all: w, service: s, uri: uri, carrier: carrier.URI, reversed: carrier.Reversed})
+		s.List = append(s.List, &BackEnd{Backend: b, monitor: w, service: s, uri: uri, carrier: carrier.URI, reversed: carrier.Reversed})
 	}
 	if !s.isView() {
 		w.all = append(w.all, s)
@@ -87,7 +89,7 @@ func (s *Service) connectTimeout() time.Duration {
 
 // lacksTunnel reports whether b needs a reverse tunnel, and no inner gateway provides one.
 func (b *BackEnd) lacksTunnel() bool {
-	reached := b.all.reached.Load()
+	reached := b.monitor.reached.Load()
 	return b.reversed && reached != nil && !(*reached)(b.service.Config, b.uri)
 }
 
@@ -95,10 +97,10 @@ func (b *BackEnd) lacksTunnel() bool {
 // waited for the tunnel, and at least one more evaluation.
 const excuseTime = 2500 * time.Millisecond
 
-// Look updates the health of b.
-func (b *BackEnd) Look(now time.Time) {
+// UpdateHealth updates the health of b.
+func (b *BackEnd) UpdateHealth(now time.Time) {
 	if b.lacksTunnel() {
-		b.Excuse(now.Add(excuseTime))
+		b.SuppressAlarmUntil(now.Add(excuseTime))
 	}
 	b.Evaluate(now)
 }

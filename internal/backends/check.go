@@ -16,19 +16,19 @@ import (
 // backends, and those that already have an alarm because they are unhealthy or lack a tunnel.
 func (w *Monitor) Check(ctx context.Context) []api.Finding {
 	var (
-		mu    sync.Mutex
-		tries sync.WaitGroup
-		list  []api.Finding
+		mu     sync.Mutex
+		probes sync.WaitGroup
+		list   []api.Finding
 	)
-	places := make(chan struct{}, maxChecks)
+	slots := make(chan struct{}, maxChecks)
 	for _, s := range w.all {
 		for _, b := range s.List {
 			if b.Health().Condition != "" || b.Drained() || b.lacksTunnel() {
 				continue
 			}
-			tries.Go(func() {
-				places <- struct{}{}
-				defer func() { <-places }()
+			probes.Go(func() {
+				slots <- struct{}{}
+				defer func() { <-slots }()
 				findings := b.check(ctx)
 				mu.Lock()
 				defer mu.Unlock()
@@ -36,7 +36,7 @@ func (w *Monitor) Check(ctx context.Context) []api.Finding {
 			})
 		}
 	}
-	tries.Wait()
+	probes.Wait()
 	return list
 }
 

@@ -18,15 +18,15 @@ func (s *Service) drainedOut(member string) (t api.Trouble, ok bool) {
 		return t, false
 	}
 	t.Name, t.About, t.Lasts = "back_end_drained", s.Config.Name, report.MishapTime
-	if !slices.ContainsFunc(s.List, func(b *BackEnd) bool { return !b.local() }) {
+	if !slices.ContainsFunc(s.List, func(b *BackEnd) bool { return !b.isLocal() }) {
 		t.About += " of " + member
 	}
-	names := strings.Join(drained[:min(len(drained), mostNamed)], ", ")
-	if more := len(drained) - mostNamed; more > 0 {
+	names := strings.Join(drained[:min(len(drained), maxNamedBackends)], ", ")
+	if more := len(drained) - maxNamedBackends; more > 0 {
 		names += fmt.Sprintf(" and %d more", more)
 	}
 	var consequence string
-	t.Severity, consequence = s.withoutBackend()
+	t.Severity, consequence = s.outageEffect()
 	t.Text = fmt.Sprintf("service %s has no working backend besides %s, which an operator has drained; %s", s.Config.Name, names, consequence)
 	t.Remedy = fmt.Sprintf("end the drain with 'kzfast undrain --backend %s', or start another backend", drained[0])
 	return t, true

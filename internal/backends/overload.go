@@ -79,8 +79,8 @@ func (s *Service) waitingFor(part bottleneck, now time.Time) (t api.Trouble, ok 
 	if first == nil {
 		return t, false
 	}
-	which := strings.Join(names[:min(len(names), mostNamed)], ", ")
-	if more := len(names) - mostNamed; more > 0 {
+	which := strings.Join(names[:min(len(names), maxNamedBackends)], ", ")
+	if more := len(names) - maxNamedBackends; more > 0 {
 		which += fmt.Sprintf(" and %d more", more)
 	}
 	return s.overloadAlarm(first, since, fmt.Sprintf(part.text, which), "after a failover this ends by itself. If it lasts, add a backend or make its handshakes faster; "+part.remedy), true
@@ -92,7 +92,7 @@ func (s *Service) overloadAlarm(b *BackEnd, since time.Time, text, remedy string
 	if n := s.pool.Waiting(); n > 0 {
 		t.Text += fmt.Sprintf("; clients waiting for their turn: %d, the first for %v", n, s.pool.LongestWait().Round(time.Second))
 	}
-	t.Remedy = remedy + "; <connect> is at " + report.Place(b.all.connectAt(s.Config, b.uri))
+	t.Remedy = remedy + "; <connect> is at " + report.Place(b.monitor.connectAt(s.Config, b.uri))
 	return t
 }
 

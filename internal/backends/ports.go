@@ -87,7 +87,7 @@ func (w *Monitor) portTroubles(now time.Time, ports engine.PortRange) (list []ap
 
 func (b *BackEnd) portTrouble(now time.Time, ports engine.PortRange, used map[portPool]float64) (t api.Trouble, ok bool) {
 	c := b.service.Config
-	if f := b.Figures(); now.Sub(f.ErrorAt) < exhaustedTime && f.Error == outage.Reason(syscall.EADDRNOTAVAIL) {
+	if f := b.Summary(); now.Sub(f.ErrorAt) < exhaustedTime && f.Error == outage.Reason(syscall.EADDRNOTAVAIL) {
 		t.Severity, t.Text = api.Critical, fmt.Sprintf("service %s has run out of local ports for connections to %s", c.Name, f.URI)
 	} else if t.Text = b.portShortage(ports, used); t.Text != "" {
 		t.Severity = api.Warning
@@ -96,7 +96,7 @@ func (b *BackEnd) portTrouble(now time.Time, ports engine.PortRange, used map[po
 	}
 	t.Name, t.About = "ports_scarce", c.Name
 	t.Remedy = fmt.Sprintf("list more addresses of this host in <kz:connect.source>, give the backend more addresses or ports, or widen %s; <connect> is at %s",
-		ports.Setting, report.Place(b.all.connectAt(c, b.uri)))
+		ports.Setting, report.Place(b.monitor.connectAt(c, b.uri)))
 	return t, true
 }
 

@@ -13,16 +13,16 @@ import (
 // isView reports whether s only shows the backends of another service: the http.proxy whose WebSockets it carries.
 func (s *Service) isView() bool { return s.Config.Site != nil }
 
-// figures returns the statistics of b as its service shows them.
-func (b *BackEnd) figures() outage.Figures {
+// stats returns the statistics of b as its service shows them.
+func (b *BackEnd) stats() outage.Summary {
 	if b.service.isView() {
-		return b.ViewFigures()
+		return b.ViewSummary()
 	}
-	return b.TotalFigures()
+	return b.TotalSummary()
 }
 
 // ListedAs returns the URI by which operators know b.
-func (b *BackEnd) ListedAs() string { return b.figures().URI }
+func (b *BackEnd) ListedAs() string { return b.stats().URI }
 
 // isDirect reports whether the endpoints of b are network addresses, rather than stand-ins for a pipe or a tunnel.
 func (b *BackEnd) isDirect() bool { return !b.reversed && b.carrier.Scheme != "pipe" }
@@ -52,7 +52,7 @@ type server struct {
 	*BackEnd
 	name    string
 	health  upstream.Health
-	counted outage.Figures
+	counted outage.Summary
 
 	drained, untested, inRotation bool
 }
@@ -62,7 +62,7 @@ func (b *BackEnd) whole() server {
 	current, _ := b.Addresses()
 	takesClients := len(current) == 0 || slices.ContainsFunc(current, func(e *upstream.Endpoint) bool { return !e.Drained() })
 	return server{
-		BackEnd: b, name: b.ListedAs(), health: b.Health(), counted: b.figures(),
+		BackEnd: b, name: b.ListedAs(), health: b.Health(), counted: b.stats(),
 		drained: b.Drained() || !takesClients, untested: b.Untested(), inRotation: b.InRotation(),
 	}
 }
@@ -70,7 +70,7 @@ func (b *BackEnd) whole() server {
 // replica describes one address of b.
 func (b *BackEnd) replica(e *upstream.Endpoint) server {
 	return server{
-		BackEnd: b, name: b.AddressURI(e.Addr) + " of " + b.carrier.Host, health: e.Health(), counted: e.Figures(),
+		BackEnd: b, name: b.AddressURI(e.Addr) + " of " + b.carrier.Host, health: e.Health(), counted: e.Summary(),
 		drained: e.Drained(), untested: e.Untested(), inRotation: e.InRotation(),
 	}
 }

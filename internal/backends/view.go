@@ -28,7 +28,7 @@ func (s *Service) Show(to *api.Service) {
 	}
 	for _, b := range s.List {
 		to.BackEnds = append(to.BackEnds, b.target())
-		if f := b.figures(); f.ErrorAt.After(to.LastErrorAt) {
+		if f := b.stats(); f.ErrorAt.After(to.LastErrorAt) {
 			to.LastError, to.LastErrorAt = f.URI+": "+f.Error, f.ErrorAt
 		}
 	}
@@ -61,9 +61,9 @@ func (s *Service) Measure(e metrics.Emitter) {
 // measureBackEnd emits the metrics of b. A connection counts for either an http.proxy or its WebSocket service, so that
 // sums over all series are right.
 func measureBackEnd(e metrics.Emitter, service string, b *BackEnd) {
-	f, stats := b.OwnFigures(), b.Stats
+	f, stats := b.OwnSummary(), b.Stats
 	if b.service.isView() {
-		f, stats = b.ViewFigures(), b.ViewStats()
+		f, stats = b.ViewSummary(), b.ViewStats()
 		clear(f.Probes[:]) // The http.proxy runs and reports the probes.
 	}
 	e.Value(metrics.UpstreamUp, report.Number(f.Up), service, f.URI)
@@ -73,6 +73,6 @@ func measureBackEnd(e metrics.Emitter, service string, b *BackEnd) {
 	}
 	e.Value(metrics.UpstreamHeartbeats, float64(f.Probes[0]), service, f.URI, "failed")
 	e.Value(metrics.UpstreamHeartbeats, float64(f.Probes[1]), service, f.URI, "ok")
-	counts, sum := stats.Took()
+	counts, sum := stats.ConnectTimes()
 	e.Histogram(metrics.UpstreamConnectDuration, counts, sum, service)
 }

@@ -77,7 +77,7 @@ func (c *contents) readJava(data []byte, password string) error {
 				err = c.addPair(key, slices.DeleteFunc(chain, func(cert *x509.Certificate) bool { return cert == nil }))
 			}
 			if err != nil {
-				return &part{at: at, err: err}
+				return &partError{at: at, err: err}
 			}
 		case storedCert:
 			cert, err := c.certificate(block{der: s.certificate(version), at: at})

@@ -15,7 +15,7 @@ type block struct {
 	kind      string // CERTIFICATE, PRIVATE KEY, ...
 	der       []byte
 	encrypted bool
-	at        string // the block's position; see [part]
+	at        string // the block's position; see [partError]
 	keys      bool
 }
 
@@ -40,7 +40,7 @@ func ascii(text []byte) []byte {
 func atLine(line int) string { return fmt.Sprintf(":%d", line) }
 
 func lineError(line int, format string, args ...any) error {
-	return &part{at: atLine(line), err: fmt.Errorf(format, args...)}
+	return &partError{at: atLine(line), err: fmt.Errorf(format, args...)}
 }
 
 // A scanner steps through a text from boundary to boundary.
@@ -81,7 +81,7 @@ func (s *scanner) next() (before []byte, begins bool, kind string) {
 	}
 }
 
-// blocks parses all PEM blocks, and ignores the text around them. A malformed block yields a [*part] error.
+// blocks parses all PEM blocks, and ignores the text around them. A malformed block yields a [*partError] error.
 func blocks(text []byte) (list []block, err error) {
 	s := &scanner{text: ascii(text), line: 1}
 	for {

@@ -30,18 +30,18 @@ var (
 	errKeyPassword = errors.New("a key's password differs from the store's; make them equal with keytool -keypasswd")
 )
 
-// A part is an error about one unusable part of a file. It either fails the whole file, or is logged as a warning.
-type part struct {
+// A partError is an error about one unusable part of a file. It either fails the whole file, or is logged as a warning.
+type partError struct {
 	at   string // the position, such as ":12" or `: entry "x"`; "" for the whole file
 	keys bool   // the part is in the key file
 	err  error
 }
 
 // Error implements [error].
-func (p *part) Error() string { return p.err.Error() }
+func (p *partError) Error() string { return p.err.Error() }
 
 // Unwrap is for [errors.Is].
-func (p *part) Unwrap() error { return p.err }
+func (p *partError) Unwrap() error { return p.err }
 
 // A pair is a private key with its certificate.
 type pair struct {
@@ -51,12 +51,12 @@ type pair struct {
 
 // contents is what a file holds.
 type contents struct {
-	kind    string // JKS, JCEKS, PKCS12, PEM, PKCS7 or DER
-	pairs   []pair
-	trusted []*x509.Certificate
-	links   []*x509.Certificate // intermediates from the keys' chains, which are not trusted
-	unused  []*part             // the parts that were skipped
-	locked  bool                // the file has keys, but no password was given for them
+	kind          string // JKS, JCEKS, PKCS12, PEM, PKCS7 or DER
+	pairs         []pair
+	trusted       []*x509.Certificate
+	intermediates []*x509.Certificate // intermediates from the keys' chains, which are not trusted
+	unused        []*partError        // the parts that were skipped
+	locked        bool                // the file has keys, but no password was given for them
 }
 
 // read parses a store of any format. keys, if not nil, holds the private keys for its certificates.
@@ -77,14 +77,14 @@ func read(data, keys []byte, password string) (c contents, err error) {
 	if err == nil && keys != nil {
 		var more []block
 		more, err = parts(format(keys), keys)
-		if p, ok := errors.AsType[*part](err); ok {
+		if p, ok := errors.AsType[*partError](err); ok {
 			p.keys = true
 		}
 		for i := range more {
 			more[i].keys = true
 		}
 		if err == nil && !slices.ContainsFunc(more, func(b block) bool { return strings.HasSuffix(b.kind, "PRIVATE KEY") }) {
-			err = &part{keys: true, err: errKeyless}
+			err = &partError{keys: true, err: errKeyless}
 		}
 		all = append(all, more...)
 	}
@@ -166,10 +166,10 @@ func (c *contents) take(all []block) error {
 	return errNothing
 }
 
-func (b *block) fails(err error) error { return &part{b.at, b.keys, err} }
+func (b *block) fails(err error) error { return &partError{b.at, b.keys, err} }
 
 func (c *contents) skip(at, format string, args ...any) {
-	c.unused = append(c.unused, &part{at: at, err: fmt.Errorf(format, args...)})
+	c.unused = append(c.unused, &partError{at: at, err: fmt.Errorf(format, args...)})
 }
 
 func (c *contents) takeCertificates(b block) error {
@@ -215,20 +215,20 @@ func (c *contents) certificate(b block) (*x509.Certificate, error) {
 // distrusted returns why a certificate must not be trusted for TLS, or "". rest holds the trust settings that OpenSSL
 // appends to a TRUSTED CERTIFICATE: the trusted and the rejected purposes.
 func distrusted(rest []byte) string {
-	var said struct {
+	var trust struct {
 		Trusted  []asn1.ObjectIdentifier `asn1:"optional"`
 		Rejected []asn1.ObjectIdentifier `asn1:"optional,tag:0"`
 	}
-	if _, err := asn1.Unmarshal(rest, &said); err != nil {
+	if _, err := asn1.Unmarshal(rest, &trust); err != nil {
 		return ""
 	}
 	forTLS := func(o asn1.ObjectIdentifier) bool {
 		return slices.ContainsFunc(purposesOfTLS, o.Equal)
 	}
 	switch {
-	case slices.ContainsFunc(said.Rejected, forTLS):
+	case slices.ContainsFunc(trust.Rejected, forTLS):
 		return "its file rejects it for TLS"
-	case len(said.Trusted) > 0 && !slices.ContainsFunc(said.Trusted, forTLS):
+	case len(trust.Trusted) > 0 && !slices.ContainsFunc(trust.Trusted, forTLS):
 		return "its file trusts it for other purposes than TLS"
 	}
 	return ""
@@ -316,7 +316,7 @@ func (c *contents) addPair(der []byte, chain []*x509.Certificate) error {
 		return fmt.Errorf("the private key of %q does not match its certificate", name(chain[0]))
 	}
 	c.pairs = append(c.pairs, pair{key, chain[0]})
-	c.links = append(c.links, chain...)
+	c.intermediates = append(c.intermediates, chain...)
 	return nil
 }
 

@@ -51,12 +51,12 @@ type Store struct {
 	changed func()
 	hosts   []string
 	log     *slog.Logger
-	now     atomic.Pointer[snapshot]
+	current atomic.Pointer[snapshot]
 
 	refused  atomic.Pointer[[]string] // the current errors of the files
 	contents atomic.Pointer[map[string][]byte]
 
-	follower *follower
+	reloader *reloader
 	done     chan struct{}
 	ended    chan struct{}
 }
@@ -66,7 +66,7 @@ type snapshot struct {
 	kind    string // the type of the first file
 	list    []*tls.Certificate
 	chains  map[*tls.Certificate][]*x509.Certificate
-	from    map[*tls.Certificate]string   // the file that each certificate came from; see [Options.place]
+	from    map[*tls.Certificate]string   // the file that each certificate came from; see [Options.displayName]
 	byName  map[string][]*tls.Certificate // by lower-case host name or wildcard, such as "*.example.com"
 	trusted []*x509.Certificate
 	pool    *x509.CertPool
@@ -80,7 +80,7 @@ func Open(o Options) (*Store, error) {
 	if s.log == nil {
 		s.log = slog.New(slog.DiscardHandler)
 	}
-	f, read := newFollower(s, append([]Options{o}, o.More...)), reader(readFile)
+	f, read := newReloader(s, append([]Options{o}, o.More...)), reader(readFile)
 	if o.Inherited != nil {
 		read = readInherited(o.Inherited)
 	} else {
@@ -90,13 +90,13 @@ func Open(o Options) (*Store, error) {
 		f.watcher.Close()
 		return nil, err
 	}
-	s.follower = f
+	s.reloader = f
 	go f.run()
 	return s, nil
 }
 
 // Refresh rereads the files and overrides, and returns once their contents are being served.
-func (s *Store) Refresh() { s.follower.refresh() }
+func (s *Store) Refresh() { s.reloader.refresh() }
 
 // Contents returns the bytes of the files in use, by path, from which [Open] can build the same store. If the files
 // have become unusable, they are the bytes of the last good read. The caller must not change them.
@@ -111,19 +111,19 @@ func (s *Store) Close() {
 // newSnapshot combines the contents of the files.
 func newSnapshot(files []*file, now time.Time) *snapshot {
 	n := &snapshot{
-		kind: files[0].holds.kind, chains: make(map[*tls.Certificate][]*x509.Certificate), from: make(map[*tls.Certificate]string),
+		kind: files[0].contents.kind, chains: make(map[*tls.Certificate][]*x509.Certificate), from: make(map[*tls.Certificate]string),
 		byName: make(map[string][]*tls.Certificate), pool: x509.NewCertPool(),
 	}
 	above := &authorities{bySubject: make(map[string][]*x509.Certificate)}
 	for _, f := range files {
-		above.add(f.holds.trusted)
-		above.add(f.holds.links)
-		n.trusted = append(n.trusted, f.holds.trusted...)
+		above.add(f.contents.trusted)
+		above.add(f.contents.intermediates)
+		n.trusted = append(n.trusted, f.contents.trusted...)
 		n.unused = append(n.unused, f.unused()...)
 	}
 	for _, f := range files {
-		for _, p := range f.holds.pairs {
-			n.add(above.chain(p.leaf, now), p.key, f.o.place(f.o.File))
+		for _, p := range f.contents.pairs {
+			n.add(above.chain(p.leaf, now), p.key, f.o.displayName(f.o.File))
 		}
 	}
 	for _, t := range n.trusted {
@@ -182,15 +182,15 @@ func (n *snapshot) fault(host string, now time.Time) error {
 		return fmt.Errorf("there is no certificate for %s", host)
 	}
 	for _, c := range list {
-		if n.judge(c, now).Usable() {
+		if n.evaluate(c, now).Usable() {
 			return nil
 		}
 	}
-	return errors.New(n.judge(list[0], now).For(host))
+	return errors.New(n.evaluate(list[0], now).For(host))
 }
 
-// judge evaluates c with its chain, or alone if c is from an earlier snapshot.
-func (n *snapshot) judge(c *tls.Certificate, now time.Time) Verdict {
+// evaluate evaluates c with its chain, or alone if c is from an earlier snapshot.
+func (n *snapshot) evaluate(c *tls.Certificate, now time.Time) Verdict {
 	if chain := n.chains[c]; chain != nil {
 		return Evaluate(chain, now)
 	}
@@ -200,19 +200,19 @@ func (n *snapshot) judge(c *tls.Certificate, now time.Time) Verdict {
 // replaced reports whether every host of c has a certificate in a better state, as when an old certificate is stored
 // next to its successor.
 func (n *snapshot) replaced(c *tls.Certificate, now time.Time) bool {
-	st := n.judge(c, now).State
+	st := n.evaluate(c, now).State
 	return !slices.ContainsFunc(Names(c.Leaf), func(host string) bool {
-		return !slices.ContainsFunc(n.covering(host), func(other *tls.Certificate) bool { return n.judge(other, now).State < st })
+		return !slices.ContainsFunc(n.covering(host), func(other *tls.Certificate) bool { return n.evaluate(other, now).State < st })
 	})
 }
 
-// keep copies certificates from before for each host that has a usable one there and none in n. That happens when a
+// retainUsable copies certificates from before for each host that has a usable one there and none in n. That happens when a
 // file is replaced by one that is for other hosts, has expired or is not valid yet. It checks hosts, and also the names
 // of n's unusable certificates, and returns the reason for each host affected.
-func (n *snapshot) keep(before *snapshot, hosts []string, now time.Time) (why []error) {
+func (n *snapshot) retainUsable(before *snapshot, hosts []string, now time.Time) (why []error) {
 	hosts = slices.Clone(hosts)
 	for _, c := range n.list {
-		if !n.judge(c, now).Usable() {
+		if !n.evaluate(c, now).Usable() {
 			hosts = append(hosts, Names(c.Leaf)...)
 		}
 	}
@@ -223,7 +223,7 @@ func (n *snapshot) keep(before *snapshot, hosts []string, now time.Time) (why []
 		}
 		why = append(why, err)
 		for _, c := range before.covering(host) {
-			if before.judge(c, now).Usable() {
+			if before.evaluate(c, now).Usable() {
 				n.add(before.chains[c], c.PrivateKey, before.from[c])
 			}
 		}
@@ -233,10 +233,10 @@ func (n *snapshot) keep(before *snapshot, hosts []string, now time.Time) (why []
 
 // Fault returns why there is no acceptable certificate for host: there is none at all, or it or one of its chain has
 // expired or is not valid yet. It returns nil if there is an acceptable one.
-func (s *Store) Fault(host string) error { return s.now.Load().fault(host, time.Now()) }
+func (s *Store) Fault(host string) error { return s.current.Load().fault(host, time.Now()) }
 
 // Covers reports whether there is a certificate for host.
-func (s *Store) Covers(host string) bool { return len(s.now.Load().covering(host)) > 0 }
+func (s *Store) Covers(host string) bool { return len(s.current.Load().covering(host)) > 0 }
 
 // GetCertificate is for [tls.Config]. It chooses by the client's SNI name or, since IP addresses are never sent as SNI,
 // by the local address. If no certificate matches, it falls back to the first usable one.
@@ -250,7 +250,7 @@ func (s *Store) For(host string) func(*tls.ClientHelloInfo) (*tls.Certificate, e
 }
 
 func (s *Store) choose(h *tls.ClientHelloInfo, host string) (*tls.Certificate, error) {
-	n, asked := s.now.Load(), h.ServerName
+	n, asked := s.current.Load(), h.ServerName
 	if asked == "" && h.Conn != nil {
 		asked, _, _ = net.SplitHostPort(h.Conn.LocalAddr().String())
 	}
@@ -274,7 +274,7 @@ func (n *snapshot) pick(list []*tls.Certificate, h *tls.ClientHelloInfo) *tls.Ce
 		if h.SupportsCertificate(c) == nil {
 			merit += 2
 		}
-		if n.judge(c, now).Usable() {
+		if n.evaluate(c, now).Usable() {
 			merit++
 		}
 		if merit == 3 { // none can be better, and for an unknown host the list is the whole store
@@ -288,32 +288,32 @@ func (n *snapshot) pick(list []*tls.Certificate, h *tls.ClientHelloInfo) *tls.Ce
 }
 
 // Type returns the detected type of the first file: JKS, JCEKS, PKCS12, PKCS7, DER or PEM.
-func (s *Store) Type() string { return s.now.Load().kind }
+func (s *Store) Type() string { return s.current.Load().kind }
 
 // Pool returns the currently trusted certificates: the entries without a key in a Java store, and all certificates in
 // other files. The caller must not change it.
-func (s *Store) Pool() *x509.CertPool { return s.now.Load().pool }
+func (s *Store) Pool() *x509.CertPool { return s.current.Load().pool }
 
 // Certificates lists the certificates with a key, in the order of the files.
 // The caller must not change them.
-func (s *Store) Certificates() []*tls.Certificate { return s.now.Load().list }
+func (s *Store) Certificates() []*tls.Certificate { return s.current.Load().list }
 
 // Unused describes the parts of the files that are not used, such as a certificate with an unknown key type, each with
 // its position and the reason. It lists ten per file, and counts the others.
-func (s *Store) Unused() []string { return s.now.Load().unused }
+func (s *Store) Unused() []string { return s.current.Load().unused }
 
 // Refused returns the errors of files that have changed and become unusable. Their previous contents stay in use.
 func (s *Store) Refused() []string { return *s.refused.Load() }
 
 // Replaced reports whether clients can get a better certificate for each host of c, one of [Store.Certificates].
 func (s *Store) Replaced(c *tls.Certificate, now time.Time) bool {
-	return s.now.Load().replaced(c, now)
+	return s.current.Load().replaced(c, now)
 }
 
 // Evaluate returns the validity of c, one of [Store.Certificates], together with its chain.
 func (s *Store) Evaluate(c *tls.Certificate, now time.Time) Verdict {
-	return s.now.Load().judge(c, now)
+	return s.current.Load().evaluate(c, now)
 }
 
 // Trusted lists the certificates of Pool.
-func (s *Store) Trusted() []*x509.Certificate { return s.now.Load().trusted }
+func (s *Store) Trusted() []*x509.Certificate { return s.current.Load().trusted }

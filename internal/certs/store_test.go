@@ -318,7 +318,7 @@ func TestExpiry(t *testing.T) {
 	s := &Store{log: slog.New(slog.NewTextHandler(log, nil))}
 	path := t.TempDir() + "/tls.pem"
 	put(t, path, made(t, now.Add(400*day), "h"))
-	f := &follower{s: s, files: []*file{{o: Options{File: path}}}, said: make(map[string]State)}
+	f := &reloader{s: s, files: []*file{{o: Options{File: path}}}, logged: make(map[string]State)}
 	if err := f.load(now, readFile); err != nil {
 		t.Fatal(err)
 	}
@@ -485,7 +485,7 @@ func TestUnknownHostDoesNotScanTheStore(t *testing.T) {
 	second, uses := first, 0
 	second.PrivateKey = countingKey{first.PrivateKey.(crypto.Signer), &uses}
 	var s Store
-	s.now.Store(&snapshot{list: []*tls.Certificate{&first, &second}})
+	s.current.Store(&snapshot{list: []*tls.Certificate{&first, &second}})
 	got, _ := s.GetCertificate(&tls.ClientHelloInfo{
 		ServerName: "unknown.test", SupportedVersions: []uint16{tls.VersionTLS13}, SignatureSchemes: []tls.SignatureScheme{tls.ECDSAWithP256AndSHA256},
 	})

@@ -163,10 +163,10 @@ func TestShortLivedCertificateIsJudgedByItsLifetime(t *testing.T) {
 }
 
 // followed opens a store that is looked at when the test wants it.
-func followed(t *testing.T, files ...string) (*follower, *Store) {
+func followed(t *testing.T, files ...string) (*reloader, *Store) {
 	t.Helper()
 	s := &Store{log: slog.New(slog.DiscardHandler)}
-	f := &follower{s: s, said: make(map[string]State)}
+	f := &reloader{s: s, logged: make(map[string]State)}
 	for _, x := range files {
 		f.files = append(f.files, &file{o: Options{File: x, Serving: true}})
 	}

@@ -27,12 +27,12 @@ type count struct{ all, closing int32 }
 
 const minClosingRoom = 8
 
-func (n count) isFull(most int) bool {
-	return int(n.all)-min(int(n.closing), max(most, minClosingRoom)) >= most
+func (n count) isFull(limit int) bool {
+	return int(n.all)-min(int(n.closing), max(limit, minClosingRoom)) >= limit
 }
 
-// add counts a connection for key, and reports whether it did. It does not if key has reached the limit most.
-func (c *counts) add(key uint64, most int) (added bool) {
+// add counts a connection for key, and reports whether it did. It does not if key has reached the limit limit.
+func (c *counts) add(key uint64, limit int) (added bool) {
 	if key == 0 {
 		return true
 	}
@@ -40,7 +40,7 @@ func (c *counts) add(key uint64, most int) (added bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	n := s.open[key]
-	if n.isFull(most) {
+	if n.isFull(limit) {
 		return false
 	}
 	if s.open == nil {
@@ -50,11 +50,11 @@ func (c *counts) add(key uint64, most int) (added bool) {
 	return true
 }
 
-func (c *counts) has(key uint64, most int) bool {
+func (c *counts) has(key uint64, limit int) bool {
 	s := &c[key%shards]
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return key != 0 && s.open[key].isFull(most)
+	return key != 0 && s.open[key].isFull(limit)
 }
 
 // adjust adds by to the count of a key that has at least one connection.

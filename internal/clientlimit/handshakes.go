@@ -99,9 +99,9 @@ type KeptBucket struct {
 	Refill  time.Duration // the time until the bucket is full
 }
 
-// Keep returns a snapshot of the handshake buckets. Connection counts need none, because a new process recounts them
+// Snapshot returns a snapshot of the handshake buckets. Connection counts need none, because a new process recounts them
 // from its connections.
-func (t *Tables) Keep(now time.Time) (list []KeptBucket) {
+func (t *Tables) Snapshot(now time.Time) (list []KeptBucket) {
 	at := now.Sub(epoch)
 	for i := range t.handshakes {
 		s := &t.handshakes[i]
@@ -118,8 +118,8 @@ func (t *Tables) Keep(now time.Time) (list []KeptBucket) {
 	return list
 }
 
-// Resume restores the handshake buckets from a snapshot.
-func (t *Tables) Resume(list []KeptBucket, now time.Time) {
+// Restore restores the handshake buckets from a snapshot.
+func (t *Tables) Restore(list []KeptBucket, now time.Time) {
 	for _, k := range list {
 		t.update(client{k.Service, k.Addr}, func(fullAt time.Duration) time.Duration { return max(fullAt, now.Sub(epoch)+k.Refill) })
 	}

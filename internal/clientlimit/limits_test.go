@@ -139,10 +139,10 @@ func TestHandshakesHaveABurstAndARate(t *testing.T) {
 	expect(l, 2*time.Second, 0)
 
 	next := NewTables()
-	next.Resume(tables.Keep(now), now)
+	next.Restore(tables.Snapshot(now), now)
 	expect(next.Limits(l.Rules), 2*time.Second, 2*time.Second)
 	expect(next.Limits(Rules{Handshakes: Rate{10, 1}}), 2*time.Second, 100*time.Millisecond)
-	if kept := tables.Keep(now.Add(time.Minute)); len(kept) > 0 {
+	if kept := tables.Snapshot(now.Add(time.Minute)); len(kept) > 0 {
 		t.Errorf("full buckets are kept: %v", kept)
 	}
 }

@@ -30,7 +30,7 @@ func (s *show) act(step Step) {
 	case 'u':
 		s.reload()
 	case 'b':
-		s.restartBackEnd()
+		s.restartBackend()
 	case 's':
 		s.screen.say("%s", s.status())
 	case 'q':

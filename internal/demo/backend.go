@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// A backEnd is the backend process behind the members, which runs [ServeCounter]. It is restarted whenever it exits.
-type backEnd struct {
+// A backend is the backend process behind the members, which runs [ServeCounter]. It is restarted whenever it exits.
+type backend struct {
 	child
 	restart *restart // in progress, or nil
 }
@@ -21,15 +21,15 @@ type restart struct {
 // restartDelay keeps the backend down long enough for viewers to notice.
 const restartDelay = 2 * time.Second
 
-func (s *show) startBackEnd() error {
+func (s *show) startBackend() error {
 	args := []string{"demo", "back-end", s.members[0].backEnd().String()}
 	return s.backEnd.run(&s.o, s.room, "back-end", args,
-		func(line string) { s.post(func() { s.handleBackEndLine(line) }) },
-		func(err error) { s.post(func() { s.backEndExited(err) }) })
+		func(line string) { s.post(func() { s.handleBackendLine(line) }) },
+		func(err error) { s.post(func() { s.backendExited(err) }) })
 }
 
-// restartBackEnd makes the backend hand its clients over to its successor.
-func (s *show) restartBackEnd() {
+// restartBackend makes the backend hand its clients over to its successor.
+func (s *show) restartBackend() {
 	b := &s.backEnd
 	if b.restart != nil {
 		s.screen.say("a backend restart is in progress")
@@ -45,16 +45,16 @@ func (s *show) beginRestart() {
 	s.backEnd.restart = &restart{change: s.begin()}
 }
 
-// handleBackEndLine handles a line of the backend's output: a key pressed on the page, or an error.
-func (s *show) handleBackEndLine(line string) {
+// handleBackendLine handles a line of the backend's output: a key pressed on the page, or an error.
+func (s *show) handleBackendLine(line string) {
 	if key := keyPressed.FindStringSubmatch(strings.TrimSpace(line)); key != nil {
 		s.press(key[1][0])
 		return
 	}
-	s.backEnd.heard(line)
+	s.backEnd.recordLine(line)
 }
 
-func (s *show) backEndExited(err error) {
+func (s *show) backendExited(err error) {
 	b := &s.backEnd
 	was := b.phase
 	b.enter(dead)
@@ -75,14 +75,14 @@ func (s *show) backEndExited(err error) {
 	}
 }
 
-// followBackEnd starts the next backend when it is due, and reports the restart's cost once all clients have resumed.
-func (s *show) followBackEnd() error {
+// followBackend starts the next backend when it is due, and reports the restart's cost once all clients have resumed.
+func (s *show) followBackend() error {
 	b := &s.backEnd
 	r := b.restart
 	switch {
 	case r == nil:
 	case b.phase == dead && time.Since(b.since) >= restartDelay:
-		if err := s.startBackEnd(); err != nil {
+		if err := s.startBackend(); err != nil {
 			return err
 		}
 		r.echoes = s.crowd.echoes.Load()

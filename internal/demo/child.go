@@ -100,7 +100,7 @@ func (c *child) finish(deadline time.Time) {
 	}
 }
 
-func (c *child) heard(text string) {
+func (c *child) recordLine(text string) {
 	c.tail = append(c.tail, text)
 	c.tail = c.tail[max(0, len(c.tail)-tailLines):]
 }

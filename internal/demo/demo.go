@@ -18,7 +18,7 @@ type show struct {
 	screen  *screen
 	room    *room
 	members []*member
-	backEnd backEnd
+	backEnd backend
 	crowd   *crowd
 	center  *entrance
 	taken   *takenError // who has a usual port, when these are others
@@ -118,7 +118,7 @@ func (s *show) open(ctx context.Context) error {
 	if s.taken != nil {
 		s.screen.say("  %v: this demo has %s", s.taken, s.screen.strong(fmt.Sprintf("port %d", first.Public)))
 	}
-	err := s.startBackEnd()
+	err := s.startBackend()
 	for _, m := range s.members {
 		err = errors.Join(err, s.start(m))
 	}
@@ -158,7 +158,7 @@ func (s *show) progress(ctx context.Context) error {
 	s.followLost()
 	s.settle()
 	s.goOn()
-	if err := s.followBackEnd(); err != nil {
+	if err := s.followBackend(); err != nil {
 		return err
 	}
 	s.screen.show(s.statusLine())

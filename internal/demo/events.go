@@ -14,7 +14,7 @@ func (s *show) heard(m *member, line string) {
 		s.screen.say("%s | %s", m.Name, line)
 	}
 	before := m.view.members
-	m.heard(line)
+	m.recordLine(line)
 	if r := s.reloading; r != nil && r.member == m && !r.done {
 		if said := r.heard(line); said != "" {
 			s.screen.say("  %s", said)

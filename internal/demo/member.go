@@ -29,7 +29,7 @@ func (m *member) kill() {
 	_ = m.cmd.Process.Kill()
 }
 
-func (m *member) heard(text string) {
-	m.child.heard(text)
+func (m *member) recordLine(text string) {
+	m.child.recordLine(text)
 	m.view.read(text)
 }

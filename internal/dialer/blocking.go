@@ -114,17 +114,17 @@ func (c *blockingConn) abort(err error) {
 	const loopPatience = 100 * time.Millisecond // give the loop a moment, since only it knows whether the TCP connect had finished
 	time.AfterFunc(loopPatience, func() { c.end(err) })
 	c.loop.Post(func() {
-		c.end(c.describe(err))
+		c.end(c.wrapDialError(err))
 		c.t.Abort()
 	})
 }
 
-// describe wraps err in a [*net.OpError] with the Op "dial" if the TCP connect was still in progress. It must run on
+// wrapDialError wraps err in a [*net.OpError] with the Op "dial" if the TCP connect was still in progress. It must run on
 // the event loop.
-func (c *blockingConn) describe(err error) error {
+func (c *blockingConn) wrapDialError(err error) error {
 	t := c.t
-	if held, ok := t.(*OverTLS); ok {
-		t = held.Transport
+	if pending, ok := t.(*OverTLS); ok {
+		t = pending.Transport
 	}
 	if socket, ok := t.(interface{ IsConnecting() bool }); !ok || !socket.IsConnecting() || engine.PipeName(c.addr) != "" || unixsock.Is(c.addr) {
 		return err
@@ -156,7 +156,7 @@ func (c *blockingConn) Write(p []byte) (int, error) {
 	own := append([]byte(nil), p...) // copy p, since Write may return before the loop has sent it
 	c.update(func() { c.isWriting = true })
 	c.loop.Post(func() {
-		if c.t.Send(own); !c.t.Over() {
+		if c.t.Send(own); !c.t.Congested() {
 			c.update(func() { c.isWriting = false })
 		}
 	})
@@ -234,5 +234,5 @@ func (h blockingHandler) Closed(err error) {
 	if h.c.isProbe {
 		h.c.loop.Exempt(-1)
 	}
-	h.c.end(h.c.describe(cmp.Or(err, net.ErrClosed)))
+	h.c.end(h.c.wrapDialError(cmp.Or(err, net.ErrClosed)))
 }

@@ -109,13 +109,13 @@ func (s stack) openSocket(c *engine.Conn) engine.Handler {
 	case p.Network == DatagramStream:
 		return session.AsDatagrams(s.openDatagrams)(c)
 	case p.Proxy != nil:
-		return p.Proxy.ask(c, s.hold(c, p.TLS, s.open))
+		return p.Proxy.sendConnect(c, s.bufferUntilReady(c, p.TLS, s.open))
 	case s.relayRequest != nil:
 		s.writePreamble(c)
-		return s.hold(c, p.TLS, askRelay(s.relayRequest, s.relayTimeout, s.hold(c, nil, s.open)))
+		return s.bufferUntilReady(c, p.TLS, requestRelay(s.relayRequest, s.relayTimeout, s.bufferUntilReady(c, nil, s.open)))
 	case p.TLS != nil:
 		s.writePreamble(c)
-		return s.hold(c, p.TLS, s.open)
+		return s.bufferUntilReady(c, p.TLS, s.open)
 	}
 	s.writePreamble(c)
 	return s.open(c)

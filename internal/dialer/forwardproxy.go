@@ -35,7 +35,7 @@ func (p *ForwardProxy) request() []byte {
 // parseResponse parses the proxy's response to CONNECT from the bytes in read. It reports whether the response is
 // complete, and returns an error unless it is a success. No data can follow it, because the client speaks first in all
 // protocols that use a proxy.
-func (p *ForwardProxy) parseResponse(read []byte) (whole bool, err error) {
+func (p *ForwardProxy) parseResponse(read []byte) (isComplete bool, err error) {
 	var r http1.Response
 	switch n, err := r.ParseLoose(read); {
 	case err != nil:
@@ -52,9 +52,9 @@ func (p *ForwardProxy) parseResponse(read []byte) (whole bool, err error) {
 	return true, nil
 }
 
-// ask sends the CONNECT request on t. It returns a handler that reads the response, and passes t on to next after a
+// sendConnect sends the CONNECT request on t. It returns a handler that reads the response, and passes t on to next after a
 // success.
-func (p *ForwardProxy) ask(t session.Transport, next *shaking) session.Handler {
+func (p *ForwardProxy) sendConnect(t session.Transport, next *handshakingConn) session.Handler {
 	t.Write(p.request())
 	return &proxyHandshake{Handler: next, next: next, proxy: p, t: t}
 }
@@ -63,7 +63,7 @@ func (p *ForwardProxy) ask(t session.Transport, next *shaking) session.Handler {
 type proxyHandshake struct {
 	session.Handler // the same as next; the interface type hides its Connected method
 
-	next  *shaking
+	next  *handshakingConn
 	proxy *ForwardProxy
 	t     session.Transport
 	read  []byte
@@ -72,10 +72,10 @@ type proxyHandshake struct {
 
 func (h *proxyHandshake) Data(p []byte) {
 	h.read = append(h.read, p...)
-	switch whole, err := h.proxy.parseResponse(h.read); {
+	switch isComplete, err := h.proxy.parseResponse(h.read); {
 	case err != nil:
 		h.fail(err)
-	case whole:
+	case isComplete:
 		h.t.SetHandler(h.next)
 		h.next.Connected()
 	}

@@ -28,18 +28,18 @@ type Relay interface {
 	Request(preamble []byte) (member *Path, request []byte)
 }
 
-// askRelay returns an opener that sends request to a relaying member. Writes to held are buffered until the member has
+// requestRelay returns an opener that sends request to a relaying member. Writes to pending are buffered until the member has
 // connected to the backend. The error of any earlier failure wraps [upstream.ErrRelay].
-func askRelay(request []byte, timeout time.Duration, held *shaking) opener {
+func requestRelay(request []byte, timeout time.Duration, pending *handshakingConn) opener {
 	return func(t session.Transport) session.Handler {
 		t.Write(request)
-		return &relayHandshake{held: held, link: t.(*OverTLS), timeout: timeout}
+		return &relayHandshake{pending: pending, link: t.(*OverTLS), timeout: timeout}
 	}
 }
 
 // A relayHandshake handles the connection to a relaying member until the member has sent [RelayReady].
 type relayHandshake struct {
-	held    *shaking // the transport that buffers the service's writes until the relay is ready
+	pending *handshakingConn // the transport that buffers the service's writes until the relay is ready
 	link    *OverTLS
 	timeout time.Duration
 	err     error
@@ -58,8 +58,8 @@ func (h *relayHandshake) Data(p []byte) {
 		return
 	}
 	h.link.Write([]byte{RelayReady})
-	h.link.SetHandler(h.held.above)
-	h.held.done(h.link.Socket())
+	h.link.SetHandler(h.pending.handler)
+	h.pending.finishHandshake(h.link.Socket())
 }
 
 func (h *relayHandshake) fail(err error) {
@@ -68,5 +68,5 @@ func (h *relayHandshake) fail(err error) {
 }
 
 func (h *relayHandshake) Closed(err error) {
-	h.held.above.Closed(fmt.Errorf("%w: %w", upstream.ErrRelay, cmp.Or(h.err, err, net.ErrClosed)))
+	h.pending.handler.Closed(fmt.Errorf("%w: %w", upstream.ErrRelay, cmp.Or(h.err, err, net.ErrClosed)))
 }

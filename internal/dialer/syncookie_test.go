@@ -26,7 +26,7 @@ func TestResetTLSHandshakeIsADropOnlyDuringPacing(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			var pacer pacing.Pacer
 			var above closeRecorder
-			s := shaking{above: &above, pacing: pacer.Begin(time.Time{}, time.Time{})}
+			s := handshakingConn{handler: &above, pacing: pacer.Begin(time.Time{}, time.Time{})}
 			s.pacing.Repeats = c.repeats
 			if c.isPaced {
 				other := pacer.Begin(time.Time{}, time.Time{}).Watch(0)

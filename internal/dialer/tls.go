@@ -19,24 +19,24 @@ import (
 
 // A TLS performs the client side of TLS handshakes with one host. It is safe for concurrent use.
 type TLS struct {
-	shaker *engine.Handshaker
-	ended  func(error)
-	// forProbes returns a handshaker with its own concurrency limit, so that a health check does not queue behind a
+	handshaker  *engine.Handshaker
+	onHandshake func(error)
+	// probeHandshaker returns a handshaker with its own concurrency limit, so that a health check does not queue behind a
 	// storm of clients.
-	forProbes func() *engine.Handshaker
+	probeHandshaker func() *engine.Handshaker
 }
 
-// NewTLS returns a TLS client that uses config. roots is called for each connection to get the trusted CAs, and ended
+// NewTLS returns a TLS client that uses config. roots is called for each connection to get the trusted CAs, and onHandshake
 // is called with the result of each handshake. Both may be nil.
-func NewTLS(config *tls.Config, roots func() *x509.CertPool, ended func(error)) *TLS {
-	return newTLS(config, engine.HandshakeOptions{Client: true, Roots: roots}, ended)
+func NewTLS(config *tls.Config, roots func() *x509.CertPool, onHandshake func(error)) *TLS {
+	return newTLS(config, engine.HandshakeOptions{Client: true, Roots: roots}, onHandshake)
 }
 
-func newTLS(config *tls.Config, o engine.HandshakeOptions, ended func(error)) *TLS {
-	forProbes := o
-	forProbes.IsProbe = true
-	return &TLS{engine.NewHandshaker(config, o), ended, sync.OnceValue(func() *engine.Handshaker {
-		return engine.NewHandshaker(config, forProbes)
+func newTLS(config *tls.Config, o engine.HandshakeOptions, onHandshake func(error)) *TLS {
+	probeOptions := o
+	probeOptions.IsProbe = true
+	return &TLS{engine.NewHandshaker(config, o), onHandshake, sync.OnceValue(func() *engine.Handshaker {
+		return engine.NewHandshaker(config, probeOptions)
 	})}
 }
 
@@ -50,17 +50,17 @@ func (p *Path) UseTLS(config *tls.Config, roots func() *x509.CertPool, timeout t
 	p.TLS = newTLS(config, engine.HandshakeOptions{Client: true, Roots: roots, Timeout: p.TLSTimeout}, nil)
 }
 
-// hold creates the caller's handler with open, on a transport that buffers its writes until the connection is ready. If
-// over is set, that is after the TLS handshake. Otherwise it is when Connected or done is called on the result.
-func (k stack) hold(c *engine.Conn, over *TLS, open opener) *shaking {
-	s := &shaking{Conn: c, isProbe: k.isProbe, pacing: k.pacing, dialed: time.Now()}
-	if over != nil {
-		if s.client = *over; k.isProbe {
-			s.client.shaker = over.forProbes()
+// bufferUntilReady creates the caller's handler with open, on a transport that buffers its writes until the connection is ready. If
+// tlsClient is set, that is after the TLS handshake. Otherwise it is when Connected or done is called on the result.
+func (k stack) bufferUntilReady(c *engine.Conn, tlsClient *TLS, open opener) *handshakingConn {
+	s := &handshakingConn{Conn: c, isProbe: k.isProbe, pacing: k.pacing, dialed: time.Now()}
+	if tlsClient != nil {
+		if s.client = *tlsClient; k.isProbe {
+			s.client.handshaker = tlsClient.probeHandshaker()
 		}
 	}
-	s.out = &OverTLS{transport.Filter{Transport: s}}
-	s.above = open(s.out)
+	s.outer = &OverTLS{transport.Filter{Transport: s}}
+	s.handler = open(s.outer)
 	return s
 }
 
@@ -75,19 +75,19 @@ func (o *OverTLS) CloseWrite() bool { return o.Transport.CloseWrite() }
 // Socket returns the underlying transport. The connection must be established.
 func (o *OverTLS) Socket() session.Transport { return o.Transport }
 
-// A shaking is a dialed connection whose TLS, proxy or relay handshake is still in progress. To the caller's handler it
+// A handshakingConn is a dialed connection whose TLS, proxy or relay handshake is still in progress. To the caller's handler it
 // is a transport, which buffers writes. To the socket and the TLS layer it is a handler, which passes failures on to
 // the caller's handler.
-type shaking struct {
+type handshakingConn struct {
 	*engine.Conn
-	client  TLS // the TLS client; zero without TLS
-	above   session.Handler
-	out     *OverTLS
-	begun   bool
-	late    bool
-	written []byte
-	timeout time.Duration // the timeout that the caller's handler has set, which is applied again after the handshake
-	paused  bool          // the caller's handler has paused reading, which takes effect after the handshake
+	client     TLS // the TLS client; zero without TLS
+	handler    session.Handler
+	outer      *OverTLS
+	tlsStarted bool
+	timedOut   bool
+	buffered   []byte
+	timeout    time.Duration // the timeout that the caller's handler has set, which is applied again after the handshake
+	paused     bool          // the caller's handler has paused reading, which takes effect after the handshake
 
 	isProbe bool // the connection is a health probe, which only its caller may time out
 	pacing  pacing.Ticket
@@ -96,40 +96,40 @@ type shaking struct {
 
 // Connected implements [engine.Connected]. It starts the TLS handshake, or without TLS hands the connection to the
 // caller's handler.
-func (s *shaking) Connected() {
-	if s.client.shaker == nil {
-		s.Conn.SetHandler(s.above)
-		s.done(s.Conn)
+func (s *handshakingConn) Connected() {
+	if s.client.handshaker == nil {
+		s.Conn.SetHandler(s.handler)
+		s.finishHandshake(s.Conn)
 		return
 	}
-	s.begun = true
-	t := s.client.shaker.Open(func(t *engine.TLS) engine.Handler { return s.done(t) })(s.Conn).(*engine.TLS)
+	s.tlsStarted = true
+	t := s.client.handshaker.Open(func(t *engine.TLS) engine.Handler { return s.finishHandshake(t) })(s.Conn).(*engine.TLS)
 	t.SetHandler(s)
 	s.Conn.SetHandler(t)
 }
 
-// done ends the handshake phase: it makes t the transport of the caller's handler, sends the buffered writes, and tells
+// finishHandshake ends the handshake phase: it makes t the transport of the caller's handler, sends the buffered writes, and tells
 // that handler that it is connected. It returns the handler.
-func (s *shaking) done(t session.Transport) engine.Handler {
-	if s.client.ended != nil {
-		s.client.ended(nil)
+func (s *handshakingConn) finishHandshake(t session.Transport) engine.Handler {
+	if s.client.onHandshake != nil {
+		s.client.onHandshake(nil)
 	}
-	s.out.Transport = t
+	s.outer.Transport = t
 	t.SetTimeout(s.timeout)
 	if s.paused {
 		t.Pause()
 	}
-	t.Write(s.written)
-	if c, ok := s.above.(engine.Connected); ok {
+	t.Write(s.buffered)
+	if c, ok := s.handler.(engine.Connected); ok {
 		c.Connected()
 	}
-	return s.above
+	return s.handler
 }
 
 // Closed implements [session.Handler].
-func (s *shaking) Closed(err error) {
+func (s *handshakingConn) Closed(err error) {
 	switch {
-	case s.late:
+	case s.timedOut:
 		err = os.ErrDeadlineExceeded
 	case errors.Is(err, io.EOF):
 		err = outage.ErrNoHandshake
@@ -140,53 +140,53 @@ func (s *shaking) Closed(err error) {
 			err = &pacing.DroppedError{Dialed: s.dialed, WasConnected: true}
 		}
 	}
-	if s.begun && s.client.ended != nil && err != nil {
-		s.client.ended(err)
+	if s.tlsStarted && s.client.onHandshake != nil && err != nil {
+		s.client.onHandshake(err)
 	}
-	s.above.Closed(err)
+	s.handler.Closed(err)
 }
 
 // Timeout implements [session.Handler]. It aborts the connection, unless that is a health probe or seems to be waiting
 // in the server's listen queue.
-func (s *shaking) Timeout() {
+func (s *handshakingConn) Timeout() {
 	switch {
 	case s.isProbe:
 	case s.pacing.IsQueued(time.Since(s.dialed)):
 		s.Conn.SetTimeout(time.Second)
 	default:
-		s.late = true
+		s.timedOut = true
 		s.Abort()
 	}
 }
 
 // CanRepeat implements [engine.Repeater]. It returns true, since none of the caller's data has been sent yet.
-func (s *shaking) CanRepeat() bool { return true }
+func (s *handshakingConn) CanRepeat() bool { return true }
 
 // Data, EOF and Drained implement [session.Handler]. They do nothing during the handshake.
-func (s *shaking) Data([]byte) {}
-func (s *shaking) EOF()        {}
-func (s *shaking) Drained()    {}
+func (s *handshakingConn) Data([]byte) {}
+func (s *handshakingConn) EOF()        {}
+func (s *handshakingConn) Drained()    {}
 
 // Write implements [session.Transport].
-func (s *shaking) Write(p []byte) { s.written = append(s.written, p...) }
+func (s *handshakingConn) Write(p []byte) { s.buffered = append(s.buffered, p...) }
 
 // Send implements [session.Transport].
-func (s *shaking) Send(p []byte) { s.Write(p) }
+func (s *handshakingConn) Send(p []byte) { s.Write(p) }
 
 // Lend implements [session.Transport].
-func (s *shaking) Lend(p []byte) { s.Write(p) }
+func (s *handshakingConn) Lend(p []byte) { s.Write(p) }
 
 // Pause implements [session.Transport]. It takes effect only after the handshake.
-func (s *shaking) Pause() { s.paused = true }
+func (s *handshakingConn) Pause() { s.paused = true }
 
 // Resume implements [session.Transport].
-func (s *shaking) Resume() { s.paused = false }
+func (s *handshakingConn) Resume() { s.paused = false }
 
 // SetTimeout implements [session.Transport].
-func (s *shaking) SetTimeout(d time.Duration) {
+func (s *handshakingConn) SetTimeout(d time.Duration) {
 	s.timeout = d
 	s.Conn.SetTimeout(d)
 }
 
 // SetHandler implements [session.Transport].
-func (s *shaking) SetHandler(h session.Handler) { s.above = h }
+func (s *handshakingConn) SetHandler(h session.Handler) { s.handler = h }

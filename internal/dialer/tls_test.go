@@ -44,7 +44,7 @@ func TestWaitForAHandshakeSlotIsNotTheServersDelay(t *testing.T) {
 				}
 				return nil
 			}}
-			path := &Path{TLS: &TLS{shaker: engine.NewHandshaker(config, engine.HandshakeOptions{Client: true, Max: 1, Timeout: timeout})}}
+			path := &Path{TLS: &TLS{handshaker: engine.NewHandshaker(config, engine.HandshakeOptions{Client: true, Max: 1, Timeout: timeout})}}
 			first := session.DialInfo{Addr: serve(t, responds), Path: path}
 			go func() { _, _ = DialContext(t.Context(), e.Loop(0), first) }()
 			<-isTaken

@@ -19,12 +19,12 @@ type Info struct {
 	// IsProbe marks a health check or another query of the gateway itself. It is not counted as a connection, and only
 	// its caller times it out.
 	IsProbe bool
-	// Pacing is this dial's slot in the server's limit on concurrent dials. It is valid for one dial; see [Info.Again].
+	// Pacing is this dial's slot in the server's limit on concurrent dials. It is valid for one dial; see [Info.WithoutPacing].
 	Pacing pacing.Ticket
 }
 
-// Again returns a copy of i for a further connection to the same server, without the pacing ticket.
-func (i Info) Again() Info {
+// WithoutPacing returns a copy of i for a further connection to the same server, without the pacing ticket.
+func (i Info) WithoutPacing() Info {
 	i.Pacing = pacing.Ticket{}
 	return i
 }

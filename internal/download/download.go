@@ -34,19 +34,19 @@ const (
 	windowLife = 2 * time.Second
 )
 
-// A Download is the [httpsite.Visitor] that sends the file. It owns a descriptor of the file until it ends.
+// A Download is the [httpsite.RequestHandler] that sends the file. It owns a descriptor of the file until it ends.
 type Download struct {
-	httpsite.NoVisitor                // a request body is dropped
-	visit              httpsite.Visit // the request; nil before Start and once the response has ended
-	file               *os.File
-	shared             *Shared // nil unless the download comes from [Shared.Download]
-	offset, left       int64   // the range of the file that remains to be sent
-	busy               bool    // a goroutine is reading, or the next turn is posted
+	httpsite.NopRequestHandler                         // a request body is dropped
+	req                        httpsite.RequestContext // the request; nil before Start and once the response has ended
+	file                       *os.File
+	shared                     *Shared // nil unless the download comes from [Shared.Download]
+	offset, left               int64   // the range of the file that remains to be sent
+	busy                       bool    // a goroutine is reading, or the next turn is posted
 
-	window int64  // size of the next prefetch; 0 if the loop must not read the file
-	cached extent // the range that was prefetched last
-	bounce []byte // buffer for the goroutine's reads if window is 0
-	copies bool   // the connection does not support sendfile
+	window        int64  // size of the next prefetch; 0 if the loop must not read the file
+	cached        extent // the range that was prefetched last
+	bounce        []byte // buffer for the goroutine's reads if window is 0
+	lacksSendfile bool   // the connection does not support sendfile
 }
 
 // New prepares to send length bytes of f from offset. The caller still owns f. New may block on the disk.
@@ -60,23 +60,23 @@ func New(f *os.File, offset, length int64) (*Download, error) {
 	return d, nil
 }
 
-// Start takes over the request v, whose response head has been written, and begins to send the body. It may complete
+// Start takes over the request rc, whose response head has been written, and begins to send the body. It may complete
 // the response before it returns.
-func (d *Download) Start(v httpsite.Visit) {
-	d.visit = v
-	v.SetVisitor(d)
+func (d *Download) Start(rc httpsite.RequestContext) {
+	d.req = rc
+	rc.SetRequestHandler(d)
 	d.Drained()
 }
 
-// Drained implements [httpsite.Visitor]: it sends what the client has room for.
+// Drained implements [httpsite.RequestHandler]: it sends what the client has room for.
 func (d *Download) Drained() {
-	v := d.visit
-	for budget := int64(turnBytes); v != nil && !d.busy; {
-		room := min(int64(v.Room()), d.left)
+	rc := d.req
+	for budget := int64(turnBytes); rc != nil && !d.busy; {
+		room := min(int64(rc.Room()), d.left)
 		switch {
 		case d.left == 0:
-			d.Left()
-			v.End()
+			d.Disconnected()
+			rc.End()
 			return
 		case room == 0:
 			d.bounce = nil // a slow client holds no more than its queue
@@ -85,14 +85,14 @@ func (d *Download) Drained() {
 			d.yield()
 		case d.window == 0:
 			d.busy = true
-			go d.read(v.Worker().Loop, min(room, pieceBytes))
+			go d.read(rc.Worker().Loop, min(room, pieceBytes))
 		case !d.isCached():
 			d.busy = true
-			go d.prefetch(v.Worker().Loop)
+			go d.prefetch(rc.Worker().Loop)
 		default:
 			n, err := d.sendCached(min(room, d.cached.to-d.offset, budget))
 			if err != nil {
-				d.cut()
+				d.abort()
 			}
 			if n == 0 { // the socket is full or has failed: Drained or Left will be called
 				return
@@ -118,27 +118,27 @@ func (d *Download) isCached() bool {
 
 // sendCached sends up to n bytes that are in the page cache.
 func (d *Download) sendCached(n int64) (int64, error) {
-	v := d.visit
-	if !d.copies {
-		sent, err := v.SendFile(int(d.file.Fd()), d.offset, int(n))
-		if d.copies = errors.Is(err, errors.ErrUnsupported); !d.copies {
+	rc := d.req
+	if !d.lacksSendfile {
+		sent, err := rc.SendFile(int(d.file.Fd()), d.offset, int(n))
+		if d.lacksSendfile = errors.Is(err, errors.ErrUnsupported); !d.lacksSendfile {
 			return int64(sent), err
 		}
 	}
-	w := v.Worker()
+	w := rc.Worker()
 	w.Out = slices.Grow(w.Out[:0], pieceBytes)[:min(n, pieceBytes)]
 	read, err := d.file.ReadAt(w.Out, d.offset)
 	if read == 0 {
 		return 0, errors.Join(io.ErrUnexpectedEOF, err)
 	}
-	v.Write(w.Out[:read])
+	rc.Write(w.Out[:read])
 	return int64(read), nil
 }
 
 // yield continues in the next turn of the loop.
 func (d *Download) yield() {
 	d.busy = true
-	d.visit.Worker().Loop.Post(d.resume)
+	d.req.Worker().Loop.Post(d.resume)
 }
 
 func (d *Download) resume() {
@@ -181,29 +181,29 @@ func (d *Download) read(loop session.Loop, n int64) {
 	read, _ := d.file.ReadAt(d.bounce[:n], d.offset) // the next read repeats an error
 	loop.Post(func() {
 		switch {
-		case d.visit == nil:
+		case d.req == nil:
 		case read == 0:
-			d.cut()
+			d.abort()
 		default:
 			d.offset, d.left = d.offset+int64(read), d.left-int64(read)
-			d.visit.Write(d.bounce[:read])
+			d.req.Write(d.bounce[:read])
 			d.resume()
 		}
 	})
 }
 
-// cut aborts the response because the file has shrunk or cannot be read, so that the client sees that it is incomplete.
-func (d *Download) cut() {
-	v := d.visit
-	d.Left()
-	v.Cut()
+// abort aborts the response because the file has shrunk or cannot be read, so that the client sees that it is incomplete.
+func (d *Download) abort() {
+	rc := d.req
+	d.Disconnected()
+	rc.Cut()
 }
 
-// OutlastsHalfClose implements [httpsite.Visitor]. A client that is gone altogether answers the next write with a reset.
+// OutlastsHalfClose implements [httpsite.RequestHandler]. A client that is gone altogether answers the next write with a reset.
 func (d *Download) OutlastsHalfClose() bool { return true }
 
-// Left implements [httpsite.Visitor]. It may also be called in place of Start.
-func (d *Download) Left() {
-	d.visit = nil
+// Disconnected implements [httpsite.RequestHandler]. It may also be called in place of Start.
+func (d *Download) Disconnected() {
+	d.req = nil
 	_ = d.file.Close() // it was only read
 }

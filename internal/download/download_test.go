@@ -22,7 +22,7 @@ import (
 // modes are the three ways from the file to the client.
 var modes = map[string]func(*Download){
 	"sendfile":           func(*Download) {},
-	"read on the loop":   func(d *Download) { d.copies = true },
+	"read on the loop":   func(d *Download) { d.lacksSendfile = true },
 	"read by goroutines": func(d *Download) { d.window = 0 },
 }
 
@@ -43,7 +43,7 @@ func newSite(t *testing.T, size int, mode func(*Download)) *site {
 	return s
 }
 
-func (s *site) Visit(v httpsite.Visit) httpsite.Visitor {
+func (s *site) Serve(v httpsite.RequestContext) httpsite.RequestHandler {
 	f, _ := os.Open(s.path)
 	defer f.Close()
 	d, _ := New(f, 1, int64(len(s.content)-1))
@@ -57,10 +57,10 @@ func (s *site) Visit(v httpsite.Visit) httpsite.Visitor {
 // A starter starts a download once the visit may end.
 type starter struct {
 	*Download
-	v httpsite.Visit
+	v httpsite.RequestContext
 }
 
-func (s *starter) Content([]byte, bool) { s.Start(s.v) }
+func (s *starter) Body([]byte, bool) { s.Start(s.v) }
 
 const get = "GET / HTTP/1.1\r\nHost: a\r\n\r\n"
 
@@ -135,7 +135,7 @@ func TestRateOfTheRouteHolds(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			s, began := newSite(t, 50_000, mode), time.Now()
-			r := respond(t, bufio.NewReader(sitetest.Serve(t, &front.Route{Site: s, Rate: 100_000}).Dial(t, get)))
+			r := respond(t, bufio.NewReader(sitetest.Serve(t, &front.Route{Handler: s, Rate: 100_000}).Dial(t, get)))
 			if got, err := io.ReadAll(r.Body); err != nil || !bytes.Equal(got, s.content[1:]) {
 				t.Fatalf("%s%d bytes, %v", integrity.MarkRead(err), len(got), err)
 			}

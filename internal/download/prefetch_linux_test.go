@@ -26,9 +26,9 @@ func openLocal(t *testing.T, name string) *os.File {
 }
 
 // A restoringSite continues a download as a new process does.
-type restoringSite struct{ KeptDownload }
+type restoringSite struct{ DownloadSnapshot }
 
-func (s *restoringSite) Visit(v httpsite.Visit) httpsite.Visitor {
+func (s *restoringSite) Serve(v httpsite.RequestContext) httpsite.RequestHandler {
 	v.Reply().Status = 200
 	v.Stream(s.Left)
 	return s.Continue(v, s, nil)
@@ -38,7 +38,7 @@ func TestRestoredDownloadUsesSendfile(t *testing.T) {
 	file := newSite(t, 3*minWindow, nil)
 	want := file.content[1000:]
 	fd := testkit.Must(unix.Dup(int(openLocal(t, file.path).Fd())))
-	server := sitetest.ServeSite(t, &restoringSite{KeptDownload{FD: fd, Offset: 1000, Left: int64(len(want))}})
+	server := sitetest.ServeSite(t, &restoringSite{DownloadSnapshot{FD: fd, Offset: 1000, Left: int64(len(want))}})
 	if got, err := io.ReadAll(respond(t, bufio.NewReader(server.Dial(t, get))).Body); err != nil || !bytes.Equal(got, want) {
 		t.Fatalf("%s%d bytes, %v", integrity.MarkRead(err), len(got), err)
 	}
@@ -53,7 +53,7 @@ func TestDownloadsOfASharedFileUseEachOthersPrefetch(t *testing.T) {
 	wantCached := func(when string, offset int64, want bool) {
 		t.Helper()
 		d := testkit.Must(s.Download(offset, size-offset))
-		defer d.Left()
+		defer d.Disconnected()
 		if got := d.isCached(); got != want {
 			t.Errorf("%s, byte %d counts as cached: %v, want %v", when, offset, got, want)
 		}

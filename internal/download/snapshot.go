@@ -8,25 +8,25 @@ import (
 	"github.com/kzfast/kzfast/internal/session/httpsite"
 )
 
-func init() { columns.Register("download", new(KeptDownload)) }
+func init() { columns.Register("download", new(DownloadSnapshot)) }
 
-// A KeptDownload is the snapshot of a download. The file stays open, so it may have been replaced or removed.
-type KeptDownload struct {
+// A DownloadSnapshot is the snapshot of a download. The file stays open, so it may have been replaced or removed.
+type DownloadSnapshot struct {
 	FD           int
 	Offset, Left int64
 }
 
-// Keep implements [httpsite.Keeper].
-func (d *Download) Keep(session.Passage) (any, bool) {
-	return &KeptDownload{FD: int(d.file.Fd()), Offset: d.offset, Left: d.left}, true
+// Snapshot implements [httpsite.Snapshotter].
+func (d *Download) Snapshot(session.Passage) (any, bool) {
+	return &DownloadSnapshot{FD: int(d.file.Fd()), Offset: d.offset, Left: d.left}, true
 }
 
 // Files returns the descriptor that the new process inherits.
-func (k *KeptDownload) Files() []int { return []int{k.FD} }
+func (k *DownloadSnapshot) Files() []int { return []int{k.FD} }
 
-// Continue implements [httpsite.KeptVisitor]. The download goes on with a prefetch, in the next turn of the loop.
-func (k *KeptDownload) Continue(v httpsite.Visit, _ httpsite.Site, _ session.Passage) httpsite.Visitor {
-	d := &Download{visit: v, file: os.NewFile(uintptr(k.FD), "download"), offset: k.Offset, left: k.Left, window: minWindow}
+// Continue implements [httpsite.HandlerSnapshot]. The download goes on with a prefetch, in the next turn of the loop.
+func (k *DownloadSnapshot) Continue(rc httpsite.RequestContext, _ httpsite.Handler, _ session.Passage) httpsite.RequestHandler {
+	d := &Download{req: rc, file: os.NewFile(uintptr(k.FD), "download"), offset: k.Offset, left: k.Left, window: minWindow}
 	d.yield()
 	return d
 }

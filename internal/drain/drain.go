@@ -78,13 +78,13 @@ func New(target Target, o Options) *Drainer { return &Drainer{target: target, o:
 // member, as with DNS round robin.
 //
 // At the drain timeout, the remaining sessions get the close code and the remaining requests are aborted. Shutdown returns
-// when nothing is left, lastFlush after the timeout, or when ctx ends.
+// when nothing is left, finalFlushTimeout after the timeout, or when ctx ends.
 func (d *Drainer) Shutdown(ctx context.Context, progress *bulletin.Bulletin) {
-	progress.Stops()
+	progress.LogStopping()
 	g := d.target.Running()
 	drained := d.beginShutdown()
 	d.withdraw()
-	progress.Drains(d.target.OpenSessions())
+	progress.LogDraining(d.target.OpenSessions())
 	linger, timeout := d.ShutdownLinger(drained)
 	// The ports stay open behind a load balancer that polls readiness.
 	onlyRefusalHelps := d.LetsCallsFinish() && !g.Members.Own.Probes.IsPolled()
@@ -104,7 +104,7 @@ func (d *Drainer) Shutdown(ctx context.Context, progress *bulletin.Bulletin) {
 	timeout -= time.Since(lingeredUntil)
 	d.RefuseNewSessions(ctx)
 	d.CloseIdle(ctx)
-	progress.StopsServices()
+	progress.LogStoppingServices()
 	sessions := d.target.OpenSessions()
 	deadline := time.Now().Add(timeout)
 	d.o.Relays.AnnounceStop(deadline, d.LetsCallsFinish())

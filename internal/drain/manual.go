@@ -74,15 +74,15 @@ func (d *Drainer) Drain(deadline time.Duration, force bool) error {
 // allows.
 func (d *Drainer) LetsCallsFinish() bool { return d.target.Running().Config.Gateway.DrainFinishes }
 
-// carryOut runs a manual drain. It waits for load balancers to notice, refuses new sessions, and closes the open ones
+// runManual runs a manual drain. It waits for load balancers to notice, refuses new sessions, and closes the open ones
 // by order.Until. Without that deadline, it only asks the clients that support it to reconnect elsewhere. It may add a
 // goroutine to following, which runs until ctx ends.
-func (d *Drainer) carryOut(ctx context.Context, order wire.Drain, following *sync.WaitGroup) {
+func (d *Drainer) runManual(ctx context.Context, order wire.Drain, following *sync.WaitGroup) {
 	tasks.Pause(ctx, time.Until(order.LingersUntil))
 	if order.MayClosePorts && ctx.Err() == nil {
 		d.closePorts(ctx, order.Finishes)
 		following.Go(func() {
-			_ = d.o.Panics.Run("drain", func() error { d.followTakers(ctx, order.Finishes); return nil })
+			_ = d.o.Panics.Run("drain", func() error { d.watchAvailableMembers(ctx, order.Finishes); return nil })
 		})
 	}
 	if ctx.Err() != nil {
@@ -163,9 +163,9 @@ func (d *Drainer) beginManual(order wire.Drain) {
 	d.withdraw()
 	d.o.Tasks.Go(func() {
 		defer close(p.ended)
-		var following sync.WaitGroup // This waits for followTakers, which runs on after the last session has left.
+		var following sync.WaitGroup // This waits for watchAvailableMembers, which runs on after the last session has left.
 		defer following.Wait()
-		_ = d.o.Panics.Run("drain", func() error { d.carryOut(ctx, order, &following); return nil })
+		_ = d.o.Panics.Run("drain", func() error { d.runManual(ctx, order, &following); return nil })
 	})
 }
 
@@ -184,7 +184,7 @@ func (d *Drainer) Restore(k *wire.Drain) {
 // or the deadline of a manual drain has passed.
 func (d *Drainer) IsComplete() bool {
 	order := d.Snapshot()
-	isOverdue := order != nil && !order.Until.IsZero() && time.Since(order.Until) > lastFlush
+	isOverdue := order != nil && !order.Until.IsZero() && time.Since(order.Until) > finalFlushTimeout
 	if !d.target.IsRefusing() {
 		return false
 	}

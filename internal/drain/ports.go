@@ -18,7 +18,7 @@ func (d *Drainer) clientPorts() accept.ClientPorts {
 // retirePorts closes the ports that could only reject clients during a shutdown. It leaves open those whose sessions
 // depend on new connections, and reports that as hasSpared.
 func (d *Drainer) retirePorts(ctx context.Context) (hasClosed, hasSpared bool) {
-	routes, err := session.RoutesWithReturningClients(ctx, d.target.Workers())
+	routes, err := session.RoutesWithReconnectingClients(ctx, d.target.Workers())
 	closed, hasSpared := d.clientPorts().Retire(func(r *session.Route) bool { return err != nil || routes[r] })
 	if len(closed) > 0 {
 		d.o.Log.Info("listeners closed", "addr", strings.Join(closed, " "), "reason", "they could only reject new clients")

@@ -33,7 +33,7 @@ const handshakeTime = 500 * time.Millisecond
 // which has already waited for the load balancer to notice.
 func (d *Drainer) closePorts(ctx context.Context, finishes bool) {
 	g := d.target.Running()
-	if ready, _ := g.Members.Takers(); ready == 0 || d.target.ArePortsClosed() || g.Tunnels.Inside() {
+	if ready, _ := g.Members.AvailablePeers(); ready == 0 || d.target.ArePortsClosed() || g.Tunnels.IsInner() {
 		return
 	}
 	reliesOnPolling := !finishes && g.Members.Own.Probes.IsPolled()
@@ -50,10 +50,10 @@ func (d *Drainer) closePorts(ctx context.Context, finishes bool) {
 	tasks.Pause(ctx, handshakeTime)
 }
 
-// followTakers reopens the ports while no other member takes clients, and closes them when one does again. It ends with ctx.
-func (d *Drainer) followTakers(ctx context.Context, finishes bool) {
+// watchAvailableMembers reopens the ports while no other member takes clients, and closes them when one does again. It ends with ctx.
+func (d *Drainer) watchAvailableMembers(ctx context.Context, finishes bool) {
 	for wasLast := false; ctx.Err() == nil; tasks.Pause(ctx, draining.Interval) {
-		ready, _ := d.target.Running().Members.Takers()
+		ready, _ := d.target.Running().Members.AvailablePeers()
 		switch {
 		case ready == 0 && d.target.ArePortsClosed():
 			d.target.SetPortsClosed(false)
@@ -68,7 +68,7 @@ func (d *Drainer) followTakers(ctx context.Context, finishes bool) {
 // RefuseNewSessions refuses new sessions, and waits for the handshakes in progress. Those include clients that arrived through a
 // reverse tunnel just before the drain.
 func (d *Drainer) RefuseNewSessions(ctx context.Context) {
-	if d.target.Running().Tunnels.Inside() {
+	if d.target.Running().Tunnels.IsInner() {
 		d.settle(ctx)
 	}
 	d.target.SetRefusing(true)
@@ -78,18 +78,18 @@ func (d *Drainer) RefuseNewSessions(ctx context.Context) {
 
 // CloseIdle closes idle HTTP connections.
 func (d *Drainer) CloseIdle(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, lastFlush)
+	ctx, cancel := context.WithTimeout(ctx, finalFlushTimeout)
 	defer cancel()
 	_, _ = d.target.Running().Listeners.CloseIdle(ctx) // If a loop is too busy, its connections close after their next response.
 }
 
-// lastFlush is how long the sessions that are still open at the end of a drain have to receive their close code.
-const lastFlush = time.Second
+// finalFlushTimeout is how long the sessions that are still open at the end of a drain have to receive their close code.
+const finalFlushTimeout = time.Second
 
 // settle waits until each loop has finished its current work, so that admitted handshakes have become sessions. It gives
-// up after lastFlush.
+// up after finalFlushTimeout.
 func (d *Drainer) settle(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, lastFlush)
+	ctx, cancel := context.WithTimeout(ctx, finalFlushTimeout)
 	defer cancel()
 	done := make(chan struct{}, len(d.target.Running().Listeners.Workers))
 	for _, w := range d.target.Running().Listeners.Workers {
@@ -104,9 +104,9 @@ func (d *Drainer) settle(ctx context.Context) {
 	}
 }
 
-// takerWait is the longest time for which a drain delays disconnecting clients because the other members are running,
+// peerWait is the longest time for which a drain delays disconnecting clients because the other members are running,
 // but none accepts clients yet.
-const takerWait = 5 * time.Second
+const peerWait = 5 * time.Second
 
 // sendAway disconnects clients in batches, at a rate that the other members can absorb, or faster if that would use
 // more than half of the time until the deadline. Clients that support it are asked to reconnect to another member
@@ -125,7 +125,7 @@ func (d *Drainer) sendAway(ctx context.Context, deadline time.Time, done func(co
 		switch ready, delayed := d.AvailableMembers(); {
 		case d.target.Running().Members.Alone():
 			d.dismissBatch(schedule.Batch(1), ready > 0, spared) // There is no other member to wait for.
-		case ready > 0 || delayed == 0 || time.Since(began) > takerWait:
+		case ready > 0 || delayed == 0 || time.Since(began) > peerWait:
 			d.dismissBatch(schedule.Batch(ready), ready > 0, spared)
 		}
 	}
@@ -223,15 +223,15 @@ func (d *Drainer) detachBatch() {
 // serve the same reverse tunnels count as one ready member, even outside the cluster.
 func (d *Drainer) AvailableMembers() (ready, delayed int) {
 	g := d.target.Running()
-	ready, delayed = g.Members.Takers()
-	if ready == 0 && g.Tunnels.Relieved() {
+	ready, delayed = g.Members.AvailablePeers()
+	if ready == 0 && g.Tunnels.IsRedundant() {
 		ready = 1
 	}
 	return ready, delayed
 }
 
 // closeRest closes the sessions that are still open at the deadline, except requests younger than minAge. It then waits
-// at most lastFlush for them to end.
+// at most finalFlushTimeout for them to end.
 func (d *Drainer) closeRest(ctx context.Context, minAge time.Duration) {
 	if ctx.Err() != nil || d.target.OpenSessions() == 0 {
 		return
@@ -243,7 +243,7 @@ func (d *Drainer) closeRest(ctx context.Context, minAge time.Duration) {
 		}
 		return true
 	})
-	ctx, cancel := context.WithTimeout(ctx, lastFlush)
+	ctx, cancel := context.WithTimeout(ctx, finalFlushTimeout)
 	defer cancel()
 	for d.target.OpenSessions() > 0 && ctx.Err() == nil {
 		for _, w := range d.target.Running().Listeners.Workers {

@@ -27,7 +27,7 @@ func (s *WebSocket) CloseWrite(wsproto.Code, string) bool {
 		return false
 	}
 	s.Ends(session.ByServer)
-	if !s.sayClose() {
+	if !s.sendClose() {
 		return true
 	}
 	s.set(modeTakesLast, true)
@@ -35,25 +35,25 @@ func (s *WebSocket) CloseWrite(wsproto.Code, string) bool {
 	case s.t != nil:
 		s.reconnect()
 	case s.poll != nil:
-		s.w.Loop.Post(s.answerPolled)
+		s.w.Loop.Post(s.respondToPoll)
 	default:
-		s.awaitAnswer()
+		s.awaitCloseResponse()
 	}
 	return true
 }
 
-// awaitAnswer starts the timeout for the client's CLOSE.
-func (s *WebSocket) awaitAnswer() {
+// awaitCloseResponse starts the timeout for the client's CLOSE.
+func (s *WebSocket) awaitCloseResponse() {
 	s.clock, s.lastWrite = new(session.CloseClock), s.w.Ticks()
 	s.clock.Start(s.w.Worker, s.closingPeer())
 	s.after(s.clock.Interval())
 }
 
-// isAnswerOverdue reports whether the wait for the client's CLOSE has timed out. Checking the clock also reports the
+// isCloseOverdue reports whether the wait for the client's CLOSE has timed out. Checking the clock also reports the
 // client's progress to the service. While the gateway's CLOSE is still queued, the limit is DetachTimeout for the next
 // downstream request instead.
-func (s *WebSocket) isAnswerOverdue() bool {
-	hasExpired := s.clock.Look(s.w.Worker, s.closingPeer())
+func (s *WebSocket) isCloseOverdue() bool {
+	hasExpired := s.clock.Check(s.w.Worker, s.closingPeer())
 	if len(s.queued()) == 0 {
 		return hasExpired
 	}
@@ -63,8 +63,8 @@ func (s *WebSocket) isAnswerOverdue() bool {
 	return s.since(s.lastWrite) >= s.w.DetachTimeout
 }
 
-// sayClose sends or queues CLOSE as the last frame. If the queue is full, it aborts the session and returns false.
-func (s *WebSocket) sayClose() bool {
+// sendClose sends or queues CLOSE as the last frame. If the queue is full, it aborts the session and returns false.
+func (s *WebSocket) sendClose() bool {
 	s.out.Release()
 	s.w.Out = wse.AppendClose(s.w.Out[:0])
 	if !s.put(s.w.Out) {
@@ -88,7 +88,7 @@ func (s *WebSocket) peerClosed() {
 	wasOpen, code := s.State == session.StateOpen, wsproto.CodeNoStatus
 	if wasOpen {
 		s.Ends(session.ByClient)
-		if !s.sayClose() {
+		if !s.sendClose() {
 			return
 		}
 	} else if t := s.unreceived(); len(s.queued()) > closeFrameBytes || t != nil && t.Pending() > queueHigh {

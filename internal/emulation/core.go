@@ -11,7 +11,7 @@ import (
 // A core holds the state that [WebSocket] and [EventStream] have in common.
 type core struct {
 	session.Entry
-	outlet
+	output
 	ID     wse.ID // appears in the session's URLs
 	recv   session.Receiver
 	out    session.Assembler
@@ -19,7 +19,7 @@ type core struct {
 }
 
 func (w *Table) newCore(id wse.ID, remote netip.AddrPort, bound int32) core {
-	return core{outlet: outlet{w: w, bound: bound}, ID: id, recv: session.Discard{}, remote: remote}
+	return core{output: output{w: w, bound: bound}, ID: id, recv: session.Discard{}, remote: remote}
 }
 
 // RemoteAddr implements [session.Channel], as the following methods do.

@@ -27,7 +27,7 @@ func (s *WebSocket) Supersede(heartbeat time.Duration) {
 		s.pingTick = s.w.Ticks()
 	}
 	limit := s.idle()
-	if s.is(modePromised) {
+	if s.is(modeIdleTimeout) {
 		limit = min(limit, s.Route().Options.Inactivity)
 	}
 	s.period = session.TicksOf(limit - limit/4)
@@ -50,7 +50,7 @@ func (s *WebSocket) StreamHead(r *http1.Reply, p *wse.Params) {
 func (s *WebSocket) Stream(conn session.Transport, p *wse.Params, isStrict bool, onSent func(n int)) {
 	w, t := s.w, conn
 	if p.BlockPadding > 0 {
-		z := &padded{Filter: transport.Filter{Transport: conn}, outlet: &s.outlet, block: p.BlockPadding}
+		z := &padded{Filter: transport.Filter{Transport: conn}, output: &s.output, block: p.BlockPadding}
 		conn.Write(z.gzip.AppendHead(w.Out))
 		w.Out, t = w.Out[:0], z
 	}
@@ -96,7 +96,7 @@ func (s *WebSocket) flushed() {
 func (s *WebSocket) reconnect() {
 	switch {
 	case s.poll != nil:
-		s.poll.answer()
+		s.poll.respond()
 	case s.t != nil:
 		if s.held {
 			s.t.Write(s.queued())
@@ -117,7 +117,7 @@ func (s *WebSocket) responded() {
 	case s.is(modePeerClosed):
 		s.remove()
 	case s.State == session.StateClosing:
-		s.awaitAnswer()
+		s.awaitCloseResponse()
 	}
 }
 
@@ -128,7 +128,7 @@ type padded struct {
 	gzip  wse.Gzip
 	block int // bytes of padding per write
 
-	outlet *outlet // the session output that writes to this transport
+	output *output // the session output that writes to this transport
 	burst  int     // bytes of padding since the last call of catchUp
 	isOwed bool    // a call of catchUp has been posted
 }
@@ -160,7 +160,7 @@ func (t *padded) pass(p []byte, write func([]byte)) {
 		t.burst += block
 	case !t.isOwed:
 		t.isOwed = true
-		t.outlet.w.Loop.Post(t.catchUp)
+		t.output.w.Loop.Post(t.catchUp)
 	}
 	b := buffers.Get(2*len(p) + block + 8) // ample room for the headers of the blocks
 	b.B = t.gzip.Append(b.B, p, block)
@@ -171,7 +171,7 @@ func (t *padded) pass(p []byte, write func([]byte)) {
 // catchUp sends one block of padding for all the writes that were sent without one.
 func (t *padded) catchUp() {
 	t.burst, t.isOwed = 0, false
-	if t.outlet.t == session.Transport(t) {
+	if t.output.t == session.Transport(t) {
 		t.Write(nil)
 	}
 }

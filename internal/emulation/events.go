@@ -26,7 +26,7 @@ func (w *Table) NewEventStream(r *session.Route, remote netip.AddrPort, isEventS
 	s := &EventStream{core: w.newCore(w.newID(), remote, eventsBound), source: isEventSource}
 	w.streams[s.ID] = s
 	w.Add(s, r, session.EventStream)
-	s.tally = s.Tally
+	s.counters = s.Tally
 	return s
 }
 
@@ -43,9 +43,11 @@ func (s *EventStream) Reassign(r *session.Route, _ session.ClaimHolder) {
 func (s *EventStream) Kind() session.Kind            { return session.KindEvents }
 func (s *EventStream) Connection() session.Transport { return s.t }
 func (s *EventStream) Describe(*session.About)       {}
-func (s *EventStream) HasBacklog() bool              { return s.t != nil && (session.IsBehind(s.t) || s.Over()) }
-func (s *EventStream) Confirm(string)                { s.Close(wsproto.CodeNormal, "") }
-func (s *EventStream) Follows() bool                 { return true }
+func (s *EventStream) HasBacklog() bool {
+	return s.t != nil && (session.IsBehind(s.t) || s.Congested())
+}
+func (s *EventStream) Confirm(string) { s.Close(wsproto.CodeNormal, "") }
+func (s *EventStream) Follows() bool  { return true }
 
 func (s *EventStream) Revoke(code wsproto.Code, reason string) {
 	session.DiscardBuffered(s.recv)

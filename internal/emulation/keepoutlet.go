@@ -10,7 +10,7 @@ import (
 	"github.com/kzfast/kzfast/internal/util/buffers"
 )
 
-// A KeptOutlet is an [outlet] on its way into the new process.
+// A KeptOutlet is an [output] on its way into the new process.
 type KeptOutlet struct {
 	Stream      int // number of the response under way; -1 for none
 	Sent, Limit int64
@@ -26,7 +26,7 @@ type KeptOutlet struct {
 	Receiving   time.Duration // for how long the client may still be receiving a response that has ended
 }
 
-func (o *outlet) keep(out *session.Output, p session.Passage) (k KeptOutlet, ok bool) {
+func (o *output) keep(out *session.Output, p session.Passage) (k KeptOutlet, ok bool) {
 	k = KeptOutlet{
 		Stream: -1, Sent: o.sent, Limit: int64(o.limit), Queue: slices.Clone(o.queued()), High: int(o.high),
 		Quiet: o.since(o.lastWrite), Held: o.held, WasOver: o.wasOver, Expected: o.expected,
@@ -45,12 +45,12 @@ func (o *outlet) keep(out *session.Output, p session.Passage) (k KeptOutlet, ok 
 		t, k.Padding = z.Transport, z.block
 		k.Sum, k.Size = z.gzip.Keep()
 	}
-	k.Stream, ok = p.Keep(t)
+	k.Stream, ok = p.Save(t)
 	return k, ok
 }
 
 // goOn makes o, which writes to the client of ch, what k was. Without a response ch waits.
-func (k *KeptOutlet) goOn(o *outlet, ch awaiting, h session.Handler, r *session.Route, p session.Passage) {
+func (k *KeptOutlet) goOn(o *output, ch awaiting, h session.Handler, r *session.Route, p session.Passage) {
 	o.limit, o.sent, o.high, o.wasOver = bodyLimit(k.Limit), k.Sent, int32(k.High), k.WasOver
 	o.lastWrite = o.w.Ticks() - session.TicksOf(k.Quiet)
 	if k.Receiving > 0 {
@@ -59,13 +59,13 @@ func (k *KeptOutlet) goOn(o *outlet, ch awaiting, h session.Handler, r *session.
 	if len(k.Queue) > 0 {
 		o.queue = buffers.Clone(k.Queue)
 		o.w.queued += len(k.Queue)
-		o.tally.Buffered += int64(len(k.Queue))
+		o.counters.Buffered += int64(len(k.Queue))
 	}
 	if k.Stream >= 0 {
 		p.Continue(k.Stream, func(t session.Transport) session.Handler {
 			r.Tune(t)
 			if o.t, o.held = t, k.Held; k.Padding > 0 {
-				z := &padded{Filter: transport.Filter{Transport: t}, outlet: o, block: k.Padding}
+				z := &padded{Filter: transport.Filter{Transport: t}, output: o, block: k.Padding}
 				z.gzip.Continue(k.Sum, k.Size)
 				o.t = z
 			}

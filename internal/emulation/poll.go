@@ -44,16 +44,16 @@ func (p *Poll) Begin(s *WebSocket, req Pending, params *wse.Params) (waits bool)
 
 func (s *core) hasOutput() bool { return len(s.queued()) > 0 || s.State != session.StateOpen }
 
-// answerPolled responds to the waiting poll if there is data. It is posted, so that one response carries everything
+// respondToPoll responds to the waiting poll if there is data. It is posted, so that one response carries everything
 // that is written in one turn of the loop.
-func (s *WebSocket) answerPolled() {
+func (s *WebSocket) respondToPoll() {
 	s.set(modePolling, false)
 	if s.poll != nil && s.hasOutput() {
-		s.poll.answer()
+		s.poll.respond()
 	}
 }
 
-func (p *Poll) answer() {
+func (p *Poll) respond() {
 	p.s.poll = nil
 	p.req.Resume()
 }

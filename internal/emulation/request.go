@@ -21,8 +21,8 @@ type Pending interface {
 	// Resume tells the HTTP server to continue: it responds to a poll, or passes the buffered bytes of an upload to the
 	// session.
 	Resume()
-	// Keep returns the request's snapshot.
-	Keep(session.Passage) (session.KeptRequest, bool)
+	// Snapshot returns the request's snapshot.
+	Snapshot(session.Passage) (session.RequestSnapshot, bool)
 }
 
 var errUpstream = &http1.StatusError{Status: 400, Reason: "Bad Request"}

@@ -28,7 +28,7 @@ func (stillLoop) Tick() uint32       { return 0 }
 // A loop's timers fire late, so a snapshot may find one overdue.
 func TestKeepOverdueWait(t *testing.T) {
 	w := NewTable(session.NewWorker(stillLoop{}, 0, 0), new(Strays))
-	o := &outlet{w: w, due: w.Ticks() - 1, listed: w.waiting.lost.PushBack(nil)}
+	o := &output{w: w, due: w.Ticks() - 1, listed: w.waiting.lost.PushBack(nil)}
 	if k, _ := o.keep(nil, nil); k.Waits != session.Tick {
 		t.Errorf("the session waits for %v, want %v", k.Waits, session.Tick)
 	}

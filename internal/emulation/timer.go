@@ -38,7 +38,7 @@ func (s *WebSocket) Timeout() {
 	switch {
 	case s.State == session.StateEnded:
 		return
-	case s.clock != nil && !s.isAnswerOverdue():
+	case s.clock != nil && !s.isCloseOverdue():
 		s.after(s.clock.Interval())
 		return
 	case s.State == session.StateClosing || s.t == nil && s.poll == nil:
@@ -57,7 +57,7 @@ func (s *WebSocket) Timeout() {
 		s.flushed()
 		return
 	}
-	s.beat()
+	s.sendHeartbeat()
 	s.arm()
 }
 
@@ -73,17 +73,17 @@ func (s *WebSocket) SendHeartbeatEarlier(pause time.Duration) {
 // isHeld reports whether the client's next frame may be waiting in an upload that is paused or throttled.
 func (s *WebSocket) isHeld() bool { return s.is(modePaused) || s.up != nil && s.up.throttled }
 
-// beat sends a ping or a heartbeat if one is due. It closes the session if the client has not responded to the previous
+// sendHeartbeat sends a ping or a heartbeat if one is due. It closes the session if the client has not responded to the previous
 // ping.
-func (s *WebSocket) beat() {
+func (s *WebSocket) sendHeartbeat() {
 	half := s.Route().Options.Inactivity / 2
 	switch {
 	case half > 0 && s.is(modePing) && s.since(s.pingTick) >= half-session.Tick:
-		isReading := s.t != nil && (s.reading.Look(s.w.Worker, s.t) || s.isReceiving())
+		isReading := s.t != nil && (s.reading.Check(s.w.Worker, s.t) || s.isReceiving())
 		if s.is(modePinged) && !isReading && !s.isHeld() {
 			s.Ends(session.ByIdling)
 			s.set(modePeerClosed, true)
-			s.sayClose()
+			s.sendClose()
 			s.finish(wsproto.CodeAbnormal)
 			s.reconnect()
 			return

@@ -154,7 +154,7 @@ func (u *Upload) decode(p []byte) error {
 		case u.s.commands.floods(u.w.Ticks(), p[:n], &f, u.dec.Held()-held, u.opts.Layers):
 			return errCommands
 		case u.dec.Held() > held || f.Op == wse.OpText || f.Op == wse.OpBinary:
-			u.heard()
+			u.recordActivity()
 		}
 		if !ok {
 			return nil
@@ -166,9 +166,9 @@ func (u *Upload) decode(p []byte) error {
 	}
 }
 
-// heard records that a message, or part of one, has arrived. That counts as activity, because the client's pong or
+// recordActivity records that a message, or part of one, has arrived. That counts as activity, because the client's pong or
 // CLOSE may be queued behind the message.
-func (u *Upload) heard() {
+func (u *Upload) recordActivity() {
 	u.s.set(modePinged, false)
 	if u.s.clock != nil {
 		u.s.clock.Heard(u.w.Worker)
@@ -217,7 +217,7 @@ func (u *Upload) Reset() {
 
 // pong responds to the client's latest ping. While the output is above its high-water mark, the pong is deferred.
 func (s *WebSocket) pong() {
-	if s.set(modePongDue, s.Over()); s.State == session.StateOpen && !s.is(modePongDue) {
+	if s.set(modePongDue, s.Congested()); s.State == session.StateOpen && !s.is(modePongDue) {
 		s.w.Out = wse.AppendPong(s.w.Out[:0], s.enc)
 		s.afterWrite(s.put(s.w.Out))
 	}

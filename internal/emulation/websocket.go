@@ -35,15 +35,15 @@ type WebSocket struct {
 
 // NewWebSocket creates the session that a create request asks for (protocol.md §6.3). The caller must then call
 // [WebSocket.Open].
-func (w *Table) NewWebSocket(r *session.Route, remote netip.AddrPort, enc wse.Encoding, wish *wse.CreateResult) *WebSocket {
+func (w *Table) NewWebSocket(r *session.Route, remote netip.AddrPort, enc wse.Encoding, create *wse.CreateResult) *WebSocket {
 	s := &WebSocket{
-		core: w.newCore(w.newID(), remote, boundOf(r)), upSeq: wish.Sequence, downSeq: wish.Sequence, enc: enc, pingTick: w.Ticks(),
+		core: w.newCore(w.newID(), remote, boundOf(r)), upSeq: create.Sequence, downSeq: create.Sequence, enc: enc, pingTick: w.Ticks(),
 	}
-	s.set(modeSequenced, wish.Sequenced)
-	s.set(modePing, wish.Ping)
+	s.set(modeSequenced, create.Sequenced)
+	s.set(modePing, create.Ping)
 	w.sockets[s.ID] = s
 	w.Add(s, r, session.Emulations)
-	s.tally = s.Tally
+	s.counters = s.Tally
 	return s
 }
 
@@ -58,7 +58,7 @@ func boundOf(r *session.Route) int32 {
 // Open passes the session to its service. hasIdleTimeout is set if the client has been granted the idle timeout
 // extension.
 func (s *WebSocket) Open(req *session.Request, hasIdleTimeout bool) {
-	s.set(modePromised, hasIdleTimeout)
+	s.set(modeIdleTimeout, hasIdleTimeout)
 	s.arm()
 	s.recv = s.Route().Open(s, req)
 }
@@ -90,7 +90,7 @@ func (s *WebSocket) AwaitsRequest() bool {
 // Kind implements [session.Channel], as the following methods do.
 func (s *WebSocket) Kind() session.Kind           { return session.KindEmulated }
 func (s *WebSocket) Describe(a *session.About)    { a.Fenced = s.Discards() }
-func (s *WebSocket) HasBacklog() bool             { return s.Over() || session.IsBehind(s.Connection()) }
+func (s *WebSocket) HasBacklog() bool             { return s.Congested() || session.IsBehind(s.Connection()) }
 func (s *WebSocket) Evict()                       { s.Close(wsproto.CodeServiceRestart, "") }
 func (s *WebSocket) Drain(code wsproto.Code) bool { return s.CloseWrite(code, "") }
 func (s *WebSocket) Confirm(string)               { s.Close(wsproto.CodeNormal, "") }
@@ -104,16 +104,16 @@ func (s *WebSocket) Revoke(code wsproto.Code, reason string) {
 type mode uint16
 
 const (
-	modeSequenced  mode = 1 << iota
-	modePing            // the client understands pings
-	modePinged          // the client has been pinged, and has not responded
-	modePaused          // the service has paused reading
-	modePolling         // a call of answerPolled has been posted
-	modePeerClosed      // the client's CLOSE has arrived
-	modeServed          // the session has had a downstream
-	modePromised        // the idle timeout extension was granted
-	modePongDue         // a pong is deferred until the output has drained
-	modeTakesLast       // the service still gets the client's messages after the gateway has sent CLOSE
+	modeSequenced   mode = 1 << iota
+	modePing             // the client understands pings
+	modePinged           // the client has been pinged, and has not responded
+	modePaused           // the service has paused reading
+	modePolling          // a call of respondToPoll has been posted
+	modePeerClosed       // the client's CLOSE has arrived
+	modeServed           // the session has had a downstream
+	modeIdleTimeout      // the idle timeout extension was granted
+	modePongDue          // a pong is deferred until the output has drained
+	modeTakesLast        // the service still gets the client's messages after the gateway has sent CLOSE
 )
 
 func (m *mode) is(bit mode) bool { return *m&bit != 0 }
@@ -174,7 +174,7 @@ func (s *WebSocket) afterWrite(ok bool) {
 		s.reconnect()
 	case s.poll != nil && !s.is(modePolling):
 		s.set(modePolling, true)
-		s.w.Loop.Post(s.answerPolled)
+		s.w.Loop.Post(s.respondToPoll)
 	}
 }
 

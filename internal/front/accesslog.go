@@ -77,13 +77,13 @@ func (x *exchange) logBackend(u session.BackendUse) {
 }
 
 // LogBackend adds the backend details in u to the request's access log record. [session.Worker.LogBackend] calls it.
-func (v *visit) LogBackend(u session.BackendUse) { v.x.logBackend(u) }
+func (rc *requestContext) LogBackend(u session.BackendUse) { rc.x.logBackend(u) }
 
 // Describe adds the access log fields of a proxied connection to a once it has switched protocols, so that the new
 // process can still log the connection after a binary upgrade.
-func (v *visit) Describe(a *session.About) {
-	if v.Tunnels() && v.x != nil && v.x.record != nil {
-		a.Access = v.x.record.access()
+func (rc *requestContext) Describe(a *session.About) {
+	if rc.IsUpgraded() && rc.x != nil && rc.x.record != nil {
+		a.Access = rc.x.record.access()
 	}
 }
 
@@ -120,11 +120,11 @@ func (w *Worker) writeRecord(s *AccessRecord) {
 }
 
 // logAccess writes the request's access log line, if access logging is on.
-func (v *visit) logAccess() {
-	s := v.x.record
+func (rc *requestContext) logAccess() {
+	s := rc.x.record
 	if s == nil {
 		return
 	}
-	s.User, s.Route, s.Status, s.Bytes, s.Duration = v.user, v.route, v.status, int(v.Out.Volume().Bytes), time.Since(v.x.since)
-	v.x.endRecord()
+	s.User, s.Route, s.Status, s.Bytes, s.Duration = rc.user, rc.route, rc.status, int(rc.Out.Volume().Bytes), time.Since(rc.x.requestStart)
+	rc.x.endRecord()
 }

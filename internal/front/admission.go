@@ -37,13 +37,13 @@ type admission struct {
 	charged     []string // charged lists the services whose handshake rate limit has already counted the request.
 	logins      []routeLogin
 	subrequests *subrequest // subrequests is the linked list of requests to authentication servers, oldest first.
-	// chosen is the balancer's decision, saved while the request waits at a route of this member.
-	chosen       *Answer
-	tried        []string // tried lists the members to which relaying the request has failed.
-	returns      returnState
-	madeRoom     bool  // The request has had its one chance to evict a disconnected session at the connection limit.
-	mayHalfClose bool  // A FIN in stateAwaitingLogin may be a half-close, after which the client still wants its response.
-	retries      uint8 // retries counts how often the HTTP handler has retried the request.
+	// decision is the balancer's decision, saved while the request waits at a route of this member.
+	decision       *Decision
+	tried          []string // tried lists the members to which relaying the request has failed.
+	resumeAttempts resumeState
+	madeRoom       bool  // The request has had its one chance to evict a disconnected session at the connection limit.
+	mayHalfClose   bool  // A FIN in stateAwaitingLogin may be a half-close, after which the client still wants its response.
+	retries        uint8 // retries counts how often the HTTP handler has retried the request.
 	// backendAskedAt is when the handshake was first sent to a backend, relative to epoch, or 0 if it has not been
 	// sent. It survives a binary upgrade.
 	backendAskedAt time.Duration

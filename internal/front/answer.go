@@ -150,7 +150,7 @@ func (x *exchange) settled(route *Route) {
 	x.admission.end()
 	x.requestID = ""
 	if route != nil {
-		x.keep = route.KeepAlive
+		x.keepAliveTimeout = route.KeepAlive
 	}
 }
 

@@ -22,7 +22,7 @@ func (x *exchange) negotiateProtocol(req *request, offered []byte) (a *session.H
 	if awaitsBackend || backendMayChoose {
 		req.Protocols, known = route.Subprotocols.offer(offered)
 	}
-	a = &x.w.agreed
+	a = &x.w.localHandshake
 	if !awaitsBackend && len(req.Protocols) < 2 { // There is nothing for the backend to choose.
 		a.Protocol, known = route.Subprotocols.choose(offered)
 	} else if known && x.w.dry == nil {
@@ -95,7 +95,7 @@ func (x *exchange) startBackendHandshake(req *request) {
 	if x.admission.backendAskedAt == 0 {
 		x.admission.backendAskedAt = time.Since(epoch)
 	}
-	req.Asked = epoch.Add(x.admission.backendAskedAt)
+	req.WaitingSince = epoch.Add(x.admission.backendAskedAt)
 	w.Add(h, &route.Route, session.Requests)
 	w.Identify(h, &req.Request)
 	h.expiry = accessDeadline{at: req.accessDeadline().at, code: wsproto.CodePolicyViolation}
@@ -191,9 +191,9 @@ func (h *backendHandshake) Drain(code wsproto.Code) bool {
 	return true
 }
 
-// Keep passes the client's connection to the new process in a binary upgrade, and reports whether it could. The
+// Snapshot passes the client's connection to the new process in a binary upgrade, and reports whether it could. The
 // snapshot is nil, because that process serves the request again from the start.
-func (h *backendHandshake) Keep(p session.Passage) (any, bool) { return keepUnanswered(h.x, p) }
+func (h *backendHandshake) Snapshot(p session.Passage) (any, bool) { return saveReplayable(h.x, p) }
 
 // appendCookies appends the Set-Cookie values of the backend's response a to the given slice. Event streams and
 // emulated WebSockets need it, because their clients do not get the backend's 101.

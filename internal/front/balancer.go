@@ -17,7 +17,7 @@ import (
 type Balancer interface {
 	// Balance chooses a cluster member for the request q, and writes the choice into a. It must not take a lock, or retain
 	// q or a.
-	Balance(q *Query, a *Answer)
+	Balance(q *Query, a *Decision)
 }
 
 // A Query describes the request for which a [Balancer] has to choose a member.
@@ -32,7 +32,7 @@ type Query struct {
 	Avoid     []string // Avoid lists the members that have already failed or refused this request.
 	// Chosen is the balancer's earlier decision, if the request has since waited on this member for a login or a
 	// backend. The balancer repeats that decision, unless its target has stopped accepting clients.
-	Chosen *Answer
+	Chosen *Decision
 }
 
 // A ClientKind says how a client can be redirected. The letters are the client classes of protocol.md §4.3.
@@ -52,14 +52,14 @@ type Action uint8
 
 const (
 	ActionNone     Action = iota // No member is available.
-	ActionRedirect               // Redirect the client to [Answer].Location.
-	ActionServe                  // Serve the client on this member, at the route [Answer].Local.
-	ActionRelay                  // Proxy the connection to [Answer].Member.
+	ActionRedirect               // Redirect the client to [Decision].Location.
+	ActionServe                  // Serve the client on this member, at the route [Decision].Local.
+	ActionRelay                  // Proxy the connection to [Decision].Member.
 )
 
-// An Answer holds a load balancer's choice of a cluster member, and how to get the client there. Balance reuses the
+// A Decision holds a load balancer's choice of a cluster member, and how to get the client there. Balance reuses the
 // memory of its slices, so they are valid only until the next call with the same value.
-type Answer struct {
+type Decision struct {
 	Action Action
 	// Location is the redirect URI. With ActionServe it is where the client would have been redirected, or empty.
 	Location          []byte
@@ -92,7 +92,7 @@ func (x *exchange) balance(req *request) outcome {
 	a := x.queryBalancer(req, kind, nil)
 	switch {
 	case a.Action == ActionServe:
-		return x.admission.keepChoice(a, x.serveHere(req, a))
+		return x.admission.saveDecision(a, x.serveLocally(req, a))
 	case a.Action == ActionRelay:
 		return x.relay(req, a)
 	case req.form == formOuter:
@@ -103,25 +103,25 @@ func (x *exchange) balance(req *request) outcome {
 	return x.w.res.redirect(nameInUpgrade, a)
 }
 
-// keepChoice saves the balancer's decision if the request has to wait at choice.Local, so that the request continues at
+// saveDecision saves the balancer's decision if the request has to wait at choice.Local, so that the request continues at
 // that route. then is the outcome of serving the request, and is returned unchanged.
-func (a *admission) keepChoice(choice *Answer, then outcome) outcome {
+func (a *admission) saveDecision(choice *Decision, then outcome) outcome {
 	if then == waits {
-		a.chosen = choice.clone()
+		a.decision = choice.clone()
 	}
 	return then
 }
 
 // clone returns a copy of an [ActionServe] decision that stays valid after the worker's next balancer query.
-func (a *Answer) clone() *Answer {
+func (a *Decision) clone() *Decision {
 	c := *a
 	c.Location, c.SetCookie = bytes.Clone(a.Location), bytes.Clone(a.SetCookie)
 	return &c
 }
 
-// serveHere starts the session on this member, as if the client had connected to the service's own accept URI. The
+// serveLocally starts the session on this member, as if the client had connected to the service's own accept URI. The
 // request therefore has to pass that route's admission rules too.
-func (x *exchange) serveHere(req *request, a *Answer) outcome {
+func (x *exchange) serveLocally(req *request, a *Decision) outcome {
 	if !req.serveAt(a) {
 		return x.serve(req)
 	}
@@ -132,7 +132,7 @@ func (x *exchange) serveHere(req *request, a *Answer) outcome {
 	if a.Local.Resumption != nil && req.form == formHandshake {
 		// The client may be trying to resume a session that was held by a cluster member which is now gone.
 		req.resume = resume.ParseHandshake(req.Head)
-		if then, ok := x.serveReturn(req); ok {
+		if then, ok := x.serveResume(req); ok {
 			return then
 		}
 	}
@@ -142,17 +142,17 @@ func (x *exchange) serveHere(req *request, a *Answer) outcome {
 	if req.form == formOuter {
 		return x.w.extended.accept(x, req, a)
 	}
-	came := session.Balanced
-	if session.Mover(req.Head) != "" || req.Head.HasToken(redirectHeader, "followed") {
+	how := session.Balanced
+	if session.MoveToken(req.Head) != "" || req.Head.HasToken(redirectHeader, "followed") {
 		// A client that follows redirects reconnects to the balancer URI when it loses its connection.
-		came = session.Returns
+		how = session.Returns
 	}
-	return x.accept(req, came, a.Location)
+	return x.accept(req, how, a.Location)
 }
 
 // relay admits the client as a session, and hands its connection over to a [relay] to the member that the balancer has
 // chosen.
-func (x *exchange) relay(req *request, a *Answer) outcome {
+func (x *exchange) relay(req *request, a *Decision) outcome {
 	req.purpose = forSession // Unlike a redirect, a relay holds a connection, so the rules for sessions apply.
 	if then, ok := x.admit(req); !ok {
 		return then
@@ -179,7 +179,7 @@ func (x *exchange) balancePlain(req *request, kind ClientKind, suffix []byte) ou
 
 // serveAt points the request at the local route that the balancer has chosen. It reports false if the resulting target
 // is malformed.
-func (req *request) serveAt(a *Answer) bool {
+func (req *request) serveAt(a *Decision) bool {
 	req.target.RerouteToLocal(a.Local)
 	req.setTarget(req.target)
 	req.cookie, req.alwaysSetsCookie = a.SetCookie, a.AlwaysSetsCookie
@@ -198,7 +198,7 @@ var nameOfMember = []byte("Kz-Location")
 
 // redirect prepares a 302 to a.Location, or an error response if no member is available. name is the spelling of the
 // Location header.
-func (r *response) redirect(name []byte, a *Answer) outcome {
+func (r *response) redirect(name []byte, a *Decision) outcome {
 	switch {
 	case a.Action == ActionRedirect:
 		r.Status = 302
@@ -213,8 +213,8 @@ func (r *response) redirect(name []byte, a *Answer) outcome {
 
 // queryBalancer returns the balancer's decision about req, which is valid until the worker's next query. The decision is
 // final once a backend has responded to the handshake, unless the route itself would now refuse the client.
-func (x *exchange) queryBalancer(req *request, kind ClientKind, suffix []byte) *Answer {
-	w, chosen := x.w, x.admission.chosen
+func (x *exchange) queryBalancer(req *request, kind ClientKind, suffix []byte) *Decision {
+	w, chosen := x.w, x.admission.decision
 	if chosen != nil && x.handshake.hasReachedBackend() && !chosen.Local.Draining.Load() && !chosen.Local.Unbound.Load() {
 		return chosen
 	}
@@ -227,18 +227,18 @@ func (x *exchange) queryBalancer(req *request, kind ClientKind, suffix []byte) *
 
 // redirectInBand completes the handshake, sends a redirect message inside the WebSocket, and closes it (protocol.md §3.2).
 // The URI in the message is empty if no member is available.
-func (x *exchange) redirectInBand(req *request, a *Answer) outcome {
+func (x *exchange) redirectInBand(req *request, a *Decision) outcome {
 	w, route, r := x.w, req.route, req.Head
 	offered := headers.Offered(r)
 	protocol, _ := route.Subprotocols.choose(offered)
 	if a.Action != ActionRedirect {
 		a.Location, a.SetCookie = a.Location[:0], a.SetCookie[:0]
 	}
-	answer := wsproto.Answer{
+	upgradeResponse := wsproto.Answer{
 		Protocol: route.Subprotocols.selected(protocol, offered), Extensions: wsx.Negotiate(r, route.extensions()).Lines(),
 		Headers: req.withRenewed(req.cors), SetCookie: a.SetCookie, Server: w.server(route), Date: w.Date(),
 	}
-	w.Out = answer.Append(w.Out[:0], r)
+	w.Out = upgradeResponse.Append(w.Out[:0], r)
 	w.Out = wsx.AppendRedirect(w.Out, a.Location)
 	w.Out = wsproto.AppendClose(w.Out, wsproto.CodeNormal, nil)
 	x.t.Write(w.Out) // Write only queues the bytes, so that they are sent together with the FIN.
@@ -289,11 +289,11 @@ func ParseRedirectPreferences(r *http1.Request) (w RedirectPreferences) {
 }
 
 // askBalancer passes w.query to the route's balancer, or to the [DryRun] if there is one.
-func (w *Worker) askBalancer(route *Route) *Answer {
+func (w *Worker) askBalancer(route *Route) *Decision {
 	if w.dry != nil {
-		w.dry.Balance(route, &w.query, &w.answer)
+		w.dry.Balance(route, &w.query, &w.decision)
 	} else {
-		route.Balancer.Balance(&w.query, &w.answer)
+		route.Balancer.Balance(&w.query, &w.decision)
 	}
-	return &w.answer
+	return &w.decision
 }

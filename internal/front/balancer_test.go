@@ -14,8 +14,8 @@ import (
 // other client must not gain affinity to a member that has refused it.
 func TestRefusalHasTheCookieOnlyIfTheBalancerAsks(t *testing.T) {
 	const cookie = "gwha-x=1"
-	for path, refuse := range map[string]func(Answer) string{
-		"served": func(a Answer) string {
+	for path, refuse := range map[string]func(Decision) string{
+		"served": func(a Decision) string {
 			w, _ := newTestWorker()
 			var respond func(*session.HandshakeResponse)
 			a.Action = ActionServe
@@ -31,7 +31,7 @@ func TestRefusalHasTheCookieOnlyIfTheBalancerAsks(t *testing.T) {
 			respond(&session.HandshakeResponse{Status: http.StatusBadGateway})
 			return c.text()
 		},
-		"relayed": func(a Answer) string {
+		"relayed": func(a Decision) string {
 			w, l := newTestWorker()
 			a.Action, a.Dial, a.Authority, a.Path = ActionRelay, netip.MustParseAddrPort("127.0.0.5:8001"), "127.0.0.5:8001", "/echo"
 			route, _ := balancerRoute(a)
@@ -42,7 +42,7 @@ func TestRefusalHasTheCookieOnlyIfTheBalancerAsks(t *testing.T) {
 		},
 	} {
 		for _, always := range []bool{false, true} {
-			got := refuse(Answer{SetCookie: []byte(cookie), AlwaysSetsCookie: always})
+			got := refuse(Decision{SetCookie: []byte(cookie), AlwaysSetsCookie: always})
 			if !strings.HasPrefix(got, "HTTP/1.1 502 ") || strings.Contains(got, "Set-Cookie: "+cookie) != always {
 				t.Errorf("%s, with AlwaysSetsCookie %t: the client gets %q", path, always, got)
 			}
@@ -67,12 +67,12 @@ func (b *slowBackend) behind(route *Route, _ *echoService) *Route {
 // A fickleBalancer serves each query at the next of its routes, whatever it has chosen before.
 type fickleBalancer struct {
 	routes []*Route
-	chosen []*Answer // has Query.Chosen of each query
+	chosen []*Decision // has Query.Chosen of each query
 }
 
-func (b *fickleBalancer) Balance(q *Query, a *Answer) {
+func (b *fickleBalancer) Balance(q *Query, a *Decision) {
 	n := len(b.chosen)
-	*a = Answer{Action: ActionServe, Local: b.routes[n%len(b.routes)], SetCookie: fmt.Appendf(a.SetCookie[:0], "query=%d", n)}
+	*a = Decision{Action: ActionServe, Local: b.routes[n%len(b.routes)], SetCookie: fmt.Appendf(a.SetCookie[:0], "query=%d", n)}
 	b.chosen = append(b.chosen, q.Chosen)
 }
 
@@ -87,7 +87,7 @@ func TestBackendResponseEndsTheBalancing(t *testing.T) {
 		"accepted":            {response: accepted, want: "HTTP/1.1 101 "},
 		"refused":             {response: refused, want: "HTTP/1.1 403 "},
 		"event stream":        {isEvents: true, response: accepted, want: "HTTP/1.1 200 "},
-		"no longer permitted": {response: accepted, then: func(r *Route) { r.Guard = refusing{Login{Status: 403}} }, want: "HTTP/1.1 403 "},
+		"no longer permitted": {response: accepted, then: func(r *Route) { r.Authenticator = refusing{Login{Status: 403}} }, want: "HTTP/1.1 403 "},
 	} {
 		t.Run(name, func(t *testing.T) {
 			w, _ := newTestWorker()
@@ -97,7 +97,7 @@ func TestBackendResponseEndsTheBalancing(t *testing.T) {
 			}
 			var backend slowBackend
 			b := &fickleBalancer{routes: []*Route{backend.behind(newRoute()), backend.behind(newRoute())}}
-			route, _ := newBalancer(Answer{})
+			route, _ := newBalancer(Decision{})
 			route.Balancer = b
 			first, second := connect(w, route), connect(w, route)
 			first.data([]byte(request))
@@ -127,7 +127,7 @@ func TestBalancerIsAskedAgainIfItsTargetFailsOrDrains(t *testing.T) {
 		w, _ := newTestWorker()
 		var backend slowBackend
 		b := &fickleBalancer{routes: []*Route{backend.behind(echoRoute()), backend.behind(echoRoute())}}
-		route, _ := balancerRoute(Answer{})
+		route, _ := balancerRoute(Decision{})
 		route.Balancer = b
 		c := connect(w, route)
 		c.data([]byte(upgradeHead))

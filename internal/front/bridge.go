@@ -49,7 +49,7 @@ func (b *bridge) join(e *session.Entry, client, server session.Transport, framed
 func (b *bridge) fromClient(p []byte) {
 	b.entry.Tunnelled(len(p), 0)
 	if b.liveness != nil {
-		b.liveness.heard = true
+		b.liveness.sawInput = true
 	}
 	if s := b.frames.signals; s != nil && s.Progress {
 		b.reportUpload(len(p))
@@ -159,7 +159,7 @@ func (b *bridge) clientTimeout() {
 		b.client.Timeout()
 		return
 	}
-	if !b.frames.clock.Look(b.entry.Worker(), b.closingPeer()) {
+	if !b.frames.clock.Check(b.entry.Worker(), b.closingPeer()) {
 		b.conn.SetTimeout(b.frames.clock.Interval())
 		return
 	}
@@ -181,7 +181,7 @@ func (b *bridge) closingPeer() *session.ClosingPeer {
 	received := session.Volume{Bytes: b.entry.In.Bytes, Messages: b.sentToServer.Volume().Messages}
 	return &session.ClosingPeer{
 		Side: session.ClientSide, Transport: b.conn, Sent: &b.sentToClient, Received: received,
-		IsPaused: isOpen && server.Over(), IsIgnored: b.frames.isCutOff, IsInMessage: b.clientFrames != nil && !b.clientFrames.AtBoundary(),
+		IsPaused: isOpen && server.Congested(), IsIgnored: b.frames.isCutOff, IsInMessage: b.clientFrames != nil && !b.clientFrames.AtBoundary(),
 	}
 }
 
@@ -208,7 +208,7 @@ func (c bridgedClient) CloseWrite() bool { return c.Transport.CloseWrite() }
 // its WebSockets, which balancers use as a health signal; see package outcomes.
 type bridgedServer struct {
 	*splice.End
-	v *visit
+	v *requestContext
 }
 
 // Data forwards the backend's bytes to the client, and records the close code if they contain a Close frame.
@@ -240,35 +240,35 @@ func (s bridgedServer) noteEnd(err error) {
 // recordStart records that the backend has accepted an upgrade. The end is tracked only for a WebSocket, because other
 // protocols have no close code that shows a failure.
 func (s bridgedServer) recordStart() {
-	v := s.v
-	if v.visitor == nil {
+	rc := s.v
+	if rc.handler == nil {
 		return
 	}
-	if ticket := v.visitor.Outcomes().Start(httpsite.OriginOf(v)); v.frames.state == passOpen {
-		v.frames.ticket = ticket
+	if ticket := rc.handler.Outcomes().Start(httpsite.OriginOf(rc)); rc.frames.state == passOpen {
+		rc.frames.ticket = ticket
 	}
 }
 
 // recordEnd records the code with which the backend has ended a WebSocket. The end is not held against the backend if
 // the client or the gateway began to close first.
 func (s bridgedServer) recordEnd(code wsproto.Code) {
-	v := s.v
-	if v.frames.ticket == 0 || code == 0 {
+	rc := s.v
+	if rc.frames.ticket == 0 || code == 0 {
 		return
 	}
-	if !v.hasClientClosed() && !v.client.SawEOF && !v.frames.closing() {
-		v.visitor.Outcomes().End(v.frames.ticket, httpsite.OriginOf(v), uint16(code), v.Age())
+	if !rc.hasClientClosed() && !rc.client.SawEOF && !rc.frames.closing() {
+		rc.handler.Outcomes().End(rc.frames.ticket, httpsite.OriginOf(rc), uint16(code), rc.Age())
 	}
-	v.frames.ticket = 0
+	rc.frames.ticket = 0
 }
 
 // A liveness enforces ws.inactivity.timeout on a proxied WebSocket. A client that is silent for half of the timeout is
 // pinged, and one that stays silent for the other half is disconnected. Its Pong reaches the backend, which has to
 // ignore it (RFC 6455 §5.5.3).
 type liveness struct {
-	heard  bool // The client has sent data since the last check.
-	silent int  // silent counts the consecutive checks at which the client was silent.
-	stop   func()
+	sawInput bool // The client has sent data since the last check.
+	silent   int  // silent counts the consecutive checks at which the client was silent.
+	stop     func()
 
 	reading session.ReadProgress
 }
@@ -305,8 +305,8 @@ func (b *bridge) checkLiveness() {
 	// Silence does not count while we are not reading from the client, or while a Ping cannot reach it. The send timeout
 	// bounds the latter.
 	l.silent++
-	if l.heard || l.reading.Look(b.entry.Worker(), b.conn) || b.server.Conn.Over() || b.conn.Over() || b.frames.pingOwed {
-		l.heard, l.silent = false, 0
+	if l.sawInput || l.reading.Check(b.entry.Worker(), b.conn) || b.server.Conn.Congested() || b.conn.Congested() || b.frames.pingPending {
+		l.sawInput, l.silent = false, 0
 	}
 	switch l.silent {
 	case checksPerTimeout / 2:
@@ -322,7 +322,7 @@ func (b *bridge) checkLiveness() {
 // throttle applies the route's traffic limits to a proxied upgrade, and returns the handler to use instead of h for
 // the client's connection. Relays are not limited here, because the serving member does that. k is the throttle's
 // snapshot after a binary upgrade, or nil.
-func (b *bridge) throttle(h session.Handler, f session.Framing, k *session.KeptThrottle) session.Handler {
+func (b *bridge) throttle(h session.Handler, f session.Framing, k *session.ThrottleSnapshot) session.Handler {
 	if b.client.Conn == nil || b.entry.Tally.Carrier == session.Relays {
 		return h
 	}

@@ -59,7 +59,7 @@ func (b *bridge) filterFrames(p []byte) {
 		case size > 0 && s.isHeartbeat(p[n:n+size]):
 			b.toServer(p[:n])
 			p, n = p[n+size:], 0
-			if len(s.Owed) == 0 && !b.conn.Over() { // Otherwise data is already queued, which shows the client that we are alive.
+			if len(s.Owed) == 0 && !b.conn.Congested() { // Otherwise data is already queued, which shows the client that we are alive.
 				b.sendText(s.Heartbeat)
 			}
 		default:

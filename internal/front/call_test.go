@@ -17,14 +17,14 @@ const cors = "Access-Control-Allow-Credentials: true\r\nAccess-Control-Allow-Hea
 // TestBalancedHTTP holds examples (f) and (g) of protocol.md §4.5 and the
 // rows of §4.3 for clients without a WebSocket.
 func TestBalancedHTTP(t *testing.T) {
-	member := Answer{Action: ActionRedirect, Location: []byte("http://node1.example.com:8081/echo/;e/ctm")}
+	member := Decision{Action: ActionRedirect, Location: []byte("http://node1.example.com:8081/echo/;e/ctm")}
 	cookie := member
 	cookie.SetCookie = []byte("gwha-x=1")
 	sorted := "Date: " + testDate + "\r\nLocation: http://node1.example.com:8081/echo/;e/ctm\r\nServer: Kaazing Gateway\r\n"
 	page := "<html><head></head><body><h1>503 Service Unavailable</h1></body></html>"
 	for _, tt := range []struct {
 		name, head string
-		answer     Answer
+		answer     Decision
 		kind       ClientKind
 		want       string
 	}{
@@ -37,12 +37,12 @@ func TestBalancedHTTP(t *testing.T) {
 				"\r\nServer: Kaazing Gateway\r\n\r\nHTTP/1.1 302 Found\r\nLocation: http://node1.example.com:8081/echo/;e/ctm\r\n\r\n"},
 		{"pre-flight", "GET /echo/;e/cookies?.krn=42&.kl=Y HTTP/1.1\r\n" + host + "\r\n", member, ClientEmulated,
 			"HTTP/1.1 302 Found\r\n" + sorted + "Content-Length: 0\r\n\r\n"},
-		{"none", "GET /echo/;e/cb HTTP/1.1\r\n" + host + "\r\n", Answer{NoneStatus: 503}, ClientEmulated,
+		{"none", "GET /echo/;e/cb HTTP/1.1\r\n" + host + "\r\n", Decision{NoneStatus: 503}, ClientEmulated,
 			"HTTP/1.1 503 Service Unavailable\r\nContent-Type: text/html\r\nDate: " + testDate + "\r\nRetry-After: 1\r\nServer: Kaazing Gateway\r\nContent-Length: 71\r\n\r\n" + page},
-		{"none, compatible", "GET /echo/;e/cb HTTP/1.1\r\n" + host + "\r\n", Answer{NoneStatus: 404}, ClientEmulated, gone404},
-		{"none, wrapped 404 is 404 outside", "GET /echo/;e/cb HTTP/1.1\r\n" + host + "X-Origin: http://localhost:8001\r\n\r\n", Answer{NoneStatus: 404}, ClientEmulated,
+		{"none, compatible", "GET /echo/;e/cb HTTP/1.1\r\n" + host + "\r\n", Decision{NoneStatus: 404}, ClientEmulated, gone404},
+		{"none, wrapped 404 is 404 outside", "GET /echo/;e/cb HTTP/1.1\r\n" + host + "X-Origin: http://localhost:8001\r\n\r\n", Decision{NoneStatus: 404}, ClientEmulated,
 			"HTTP/1.1 404 Not Found\r\n"},
-		{"none, wrapped 503", "GET /echo/;e/cb HTTP/1.1\r\n" + host + "X-Origin: http://localhost:8001\r\n\r\n", Answer{NoneStatus: 503}, ClientEmulated,
+		{"none, wrapped 503", "GET /echo/;e/cb HTTP/1.1\r\n" + host + "X-Origin: http://localhost:8001\r\n\r\n", Decision{NoneStatus: 503}, ClientEmulated,
 			"HTTP/1.1 200 OK\r\nCache-Control: no-cache\r\n"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
@@ -279,7 +279,7 @@ func TestEnvelope(t *testing.T) {
 func TestChallengeOfCreate(t *testing.T) {
 	w, _ := newTestWorker()
 	route, _ := echoRoute()
-	route.Guard = tokenGuard{"Token 1:joe:welcome"}
+	route.Authenticator = tokenGuard{"Token 1:joe:welcome"}
 	want := "HTTP/1.1 401 Unauthorized\r\nContent-Type: text/html\r\nWWW-Authenticate: Application Token\r\nContent-Length: 64\r\n\r\n" +
 		"<html><head></head><body><h1>401 Unauthorized</h1></body></html>"
 	if got := httpRequest(w, route, "GET /echo/;e/cb HTTP/1.1\r\n"+host+"\r\n").text(); got != want {

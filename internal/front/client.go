@@ -40,20 +40,20 @@ type companion struct {
 
 // Attach ties the resource c to the client's connection, so that both are closed together. It closes the resource that
 // c replaces.
-func (v *visit) Attach(c httpsite.Companion) {
-	if former := v.Attached(); former != nil && former != c {
+func (rc *requestContext) Attach(c httpsite.Companion) {
+	if former := rc.Attached(); former != nil && former != c {
 		former.Close()
 	}
-	v.x.companion = &companion{c, v.x.remoteAddr().Addr()}
+	rc.x.companion = &companion{c, rc.x.remoteAddr().Addr()}
 }
 
 // Attached returns the resource, such as an authenticated backend connection, that Attach has tied to the client's
 // connection, or nil.
-func (v *visit) Attached() httpsite.Companion {
-	if v.x.companion == nil {
+func (rc *requestContext) Attached() httpsite.Companion {
+	if rc.x.companion == nil {
 		return nil
 	}
-	return v.x.companion.Companion
+	return rc.x.companion.Companion
 }
 
 // ClientOf returns the key for per-client limits: the IPv4 address of a, or its IPv6 /64 prefix.

@@ -23,19 +23,19 @@ const (
 // A compressor is a worker's encoder, with its scratch memory and the responses that wait for it.
 type compressor struct {
 	compression.Encoder
-	content, out []byte
-	fields       []http1.Field
-	head         http1.Response
+	input, out []byte
+	fields     []http1.Field
+	head       http1.Response
 
 	spent     int // spent counts the bytes compressed since the queue was last processed.
-	queue     []queuedVisit
+	queue     []queuedResponse
 	scheduled bool // A call of compressQueued has been posted to the loop.
 }
 
-// A queuedVisit is a response that waits to be compressed. Request objects are pooled, so the entry is stale if the
+// A queuedResponse is a response that waits to be compressed. Request objects are pooled, so the entry is stale if the
 // request's encoding field no longer equals owner.
-type queuedVisit struct {
-	*visit
+type queuedResponse struct {
+	*requestContext
 	owner *encoding
 }
 
@@ -66,7 +66,7 @@ func (w *Worker) compressQueued() {
 	}
 	for len(c.queue) > 0 && !c.isBusy() {
 		next := c.queue[0]
-		c.queue[0], c.queue = queuedVisit{}, c.queue[1:]
+		c.queue[0], c.queue = queuedResponse{}, c.queue[1:]
 		if next.encoding == next.owner {
 			next.takeTurn()
 		}
@@ -75,44 +75,44 @@ func (w *Worker) compressQueued() {
 
 // yieldIfBusy queues the response for a later iteration of the event loop if this one has used up its compression
 // budget. The handler sees backpressure until then.
-func (v *visit) yieldIfBusy() {
-	if v.encoding != nil && v.w.compressor.isBusy() {
-		v.yield()
+func (rc *requestContext) yieldIfBusy() {
+	if rc.encoding != nil && rc.w.compressor.isBusy() {
+		rc.yield()
 	}
 }
 
-func (v *visit) yield() {
-	if e, c := v.encoding, &v.w.compressor; !e.yielding {
-		e.yielding, c.queue = true, append(c.queue, queuedVisit{v, e})
-		v.w.scheduleCompression()
+func (rc *requestContext) yield() {
+	if e, c := rc.encoding, &rc.w.compressor; !e.yielding {
+		e.yielding, c.queue = true, append(c.queue, queuedResponse{rc, e})
+		rc.w.scheduleCompression()
 	}
 }
 
-func (v *visit) takeTurn() {
-	e := v.encoding
+func (rc *requestContext) takeTurn() {
+	e := rc.encoding
 	e.yielding = false
-	v.compressBacklog()
+	rc.compressBacklog()
 	switch {
 	case e.backlog != nil:
-		v.yield()
+		rc.yield()
 	case e.ended:
-		v.End()
-	case !v.Over():
-		v.drained()
+		rc.End()
+	case !rc.Congested():
+		rc.drained()
 	}
 }
 
 // postponeWrite buffers the body bytes p until the event loop's shared compressor is free. It reports false if p should
 // be compressed now. Buffering does not start during a binary upgrade, because a snapshot cannot hold the buffer.
-func (v *visit) postponeWrite(p []byte) bool {
-	switch e := v.encoding; {
+func (rc *requestContext) postponeWrite(p []byte) bool {
+	switch e := rc.encoding; {
 	case e.backlog != nil:
 		e.backlog = buffers.Append(e.backlog, p)
-	case v.w.holding.Load():
+	case rc.w.holding.Load():
 		return false
-	case len(p) > compression.PieceBytes, len(p) > cheapWrite && v.w.compressor.isBusy():
+	case len(p) > compression.PieceBytes, len(p) > cheapWrite && rc.w.compressor.isBusy():
 		e.backlog = buffers.Clone(p)
-		v.yield()
+		rc.yield()
 	default:
 		return false
 	}
@@ -121,26 +121,26 @@ func (v *visit) postponeWrite(p []byte) bool {
 
 // postponeEnd reports whether buffered writes still have to be compressed before the response can end. If so, it defers
 // the end, and the handler gets no further events.
-func (v *visit) postponeEnd() bool {
-	if v.encoding == nil || v.encoding.backlog == nil {
+func (rc *requestContext) postponeEnd() bool {
+	if rc.encoding == nil || rc.encoding.backlog == nil {
 		return false
 	}
-	v.encoding.ended, v.visitor = true, httpsite.NoVisitor{}
+	rc.encoding.ended, rc.handler = true, httpsite.NopRequestHandler{}
 	return true
 }
 
 // compressBacklog compresses and sends the next piece of the response's buffered writes, if there are any.
-func (v *visit) compressBacklog() {
-	e := v.encoding
+func (rc *requestContext) compressBacklog() {
+	e := rc.encoding
 	if e.backlog == nil {
 		return
 	}
 	rest := e.backlog.B[e.taken:]
 	n := min(len(rest), compression.PieceBytes)
 	e.taken += n
-	v.compress(rest[:n])
-	if v.encoding == nil {
-		v.Write(rest[n:]) // The body has ended, so the remaining bytes are trailers.
+	rc.compress(rest[:n])
+	if rc.encoding == nil {
+		rc.Write(rest[n:]) // The body has ended, so the remaining bytes are trailers.
 	} else if n < len(rest) {
 		return
 	}
@@ -148,23 +148,23 @@ func (v *visit) compressBacklog() {
 	e.backlog, e.taken = nil, 0
 }
 
-func (v *visit) flushBacklog() {
-	for v.encoding != nil && v.encoding.backlog != nil {
-		v.compressBacklog()
+func (rc *requestContext) flushBacklog() {
+	for rc.encoding != nil && rc.encoding.backlog != nil {
+		rc.compressBacklog()
 	}
 }
 
 // mustStream reports whether the handler should stream a long body because the encoder is busy. A body that is passed
 // in one piece would be compressed at once, and block the event loop.
-func (v *visit) mustStream() bool {
-	return v.status == 0 && v.offer.Coding != compression.Identity && v.w.compressor.isBusy()
+func (rc *requestContext) mustStream() bool {
+	return rc.status == 0 && rc.offer.Coding != compression.Identity && rc.w.compressor.isBusy()
 }
 
 // IsWaitingForCompressor reports whether writing is blocked only because the response waits for the event loop's shared compressor,
 // and not because of a slow client or a rate limit.
-func (v *visit) IsWaitingForCompressor() bool {
-	if v.encoding == nil || !v.encoding.yielding || v.x.t.Over() {
+func (rc *requestContext) IsWaitingForCompressor() bool {
+	if rc.encoding == nil || !rc.encoding.yielding || rc.x.t.Congested() {
 		return false
 	}
-	return v.pacer == nil || v.pacer.tokens > 0
+	return rc.pacer == nil || rc.pacer.tokens > 0
 }

@@ -373,7 +373,7 @@ func (c *conversation) stage() (*stage, error) {
 	case "echo":
 		g.route.Service = &echoService{}
 	case "protected":
-		g.route.Service, g.route.Guard = &echoService{}, realmGuard{o["challenge"], o["credentials"]}
+		g.route.Service, g.route.Authenticator = &echoService{}, realmGuard{o["challenge"], o["credentials"]}
 	case "broadcast", "sse":
 		g.cast = &castService{}
 		g.route.Service = g.cast
@@ -640,12 +640,12 @@ func (c *castService) say(arg string) error {
 // protocol.md §4.4 says.
 type memberBalancer struct{ member, cookie string }
 
-func (b memberBalancer) Balance(q *Query, a *Answer) {
-	*a = Answer{NoneStatus: 503}
+func (b memberBalancer) Balance(q *Query, a *Decision) {
+	*a = Decision{NoneStatus: 503}
 	if b.member == "" {
 		return
 	}
-	*a = Answer{Action: ActionRedirect, SetCookie: []byte(b.cookie)}
+	*a = Decision{Action: ActionRedirect, SetCookie: []byte(b.cookie)}
 	query := string(q.Request.RawQuery)
 	if q.Client == ClientDirective {
 		a.Location = []byte(b.member + "?" + query)

@@ -11,10 +11,10 @@ import (
 
 // asked notes that the head of req has arrived, unless req was put off and is served again.
 func (x *exchange) asked(req *request) {
-	if !x.since.IsZero() {
+	if !x.requestStart.IsZero() {
 		return
 	}
-	x.since = time.Now()
+	x.requestStart = time.Now()
 	if x.w.options.Served != nil {
 		agent, _ := req.Head.Header("User-Agent")
 		host, _ := req.Head.Header("Host")
@@ -32,26 +32,26 @@ func (x *exchange) served(d *delivery, status, bytes int, begins bool) {
 	}
 	t := x.w.Tally(route, d.carrier)
 	t.CountStatus(status)
-	if x.since.IsZero() { // it was no request
+	if x.requestStart.IsZero() { // it was no request
 		return
 	}
-	took := time.Since(x.since)
+	took := time.Since(x.requestStart)
 	t.Answers.Observe(took)
 	if begins {
 		t.Handshakes.Observe(took)
-		x.w.Handshakes.Observe(x.since.Add(took), took)
+		x.w.Handshakes.Observe(x.requestStart.Add(took), took)
 	}
 	if s := x.record; s != nil {
 		s.Route, s.Status, s.Bytes, s.Duration = d.route, status, bytes, took
 		x.endRecord()
 	}
-	x.since = time.Time{}
+	x.requestStart = time.Time{}
 }
 
 // unanswered tells the access log of a request at route whose client has left before the response.
 func (x *exchange) unanswered(route *Route) {
 	if s := x.record; s != nil {
-		s.Route, s.Duration = route, time.Since(x.since)
+		s.Route, s.Duration = route, time.Since(x.requestStart)
 		x.endRecord()
 	}
 }

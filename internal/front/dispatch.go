@@ -36,51 +36,51 @@ type streamer interface {
 }
 
 // serve dispatches a routed request: a WebSocket handshake to [exchange.upgrade], a request for an HTTP handler to
-// [exchange.serveSite], and the rest to [exchange.bufferAndDispatch]. Each runs the access checks before a service sees
+// [exchange.serveHTTP], and the rest to [exchange.bufferAndDispatch]. Each runs the access checks before a service sees
 // the request.
 func (x *exchange) serve(req *request) outcome {
 	if req.target.IsHandshake {
 		x.notePending(req.Head)
 	}
 	if x.port.FromMembers {
-		r := newReturn(x.w, x, req)
+		r := newResumeAttempt(x.w, x, req)
 		return r.serveRelayed()
 	}
-	if isProbe(req.Head) && req.target.Place != resolve.PlaceMalformed {
-		return x.answerProbe(req)
+	if isProbe(req.Head) && req.target.Endpoint != resolve.EndpointMalformed {
+		return x.serveProbe(req)
 	}
-	switch t := req.target; t.Place {
-	case resolve.PlaceSite:
-		return x.serveSite(req)
-	case resolve.PlaceMalformed:
+	switch t := req.target; t.Endpoint {
+	case resolve.EndpointHandler:
+		return x.serveHTTP(req)
+	case resolve.EndpointMalformed:
 		x.port.Faults.count(t.Fault)
 		x.refused(BadRequest, nil, req, t.Fault)
 		return x.w.res.refuse(t.Fault)
-	case resolve.PlaceServer:
+	case resolve.EndpointServer:
 		return x.w.res.serveServerOptions()
-	case resolve.PlaceACMEChallenge:
-		return x.w.res.serveACMEChallenge(x.port.Routes.Load().Proof(t.Path))
-	case resolve.PlaceWaitProbe:
+	case resolve.EndpointACMEChallenge:
+		return x.w.res.serveACMEChallenge(x.port.Routes.Load().ACMEResponse(t.Path))
+	case resolve.EndpointWaitProbe:
 		return x.serveWaitProbe(req)
-	case resolve.PlaceMissingSlash:
+	case resolve.EndpointMissingSlash:
 		return x.w.res.addSlash(req)
-	case resolve.PlaceNotUpgraded:
+	case resolve.EndpointNotUpgraded:
 		return x.notUpgraded(req)
-	case resolve.PlaceNone:
+	case resolve.EndpointNone:
 		return x.unbound(req)
-	case resolve.PlaceEmulation:
+	case resolve.EndpointEmulation:
 		req.carrier = session.Emulations
-	case resolve.PlaceEvents:
+	case resolve.EndpointEvents:
 		req.carrier = session.EventStream
 		req.detectEventSource()
-	case resolve.PlaceBalancer:
+	case resolve.EndpointBalancer:
 		req.detectEventSource()
 	}
 	switch {
 	case req.target.Unproven:
 		req.close = true
 		return x.w.res.forbid()
-	case req.target.Place == resolve.PlaceHandshake:
+	case req.target.Endpoint == resolve.EndpointHandshake:
 		return x.upgrade(req)
 	}
 	return x.bufferAndDispatch(req)
@@ -102,12 +102,12 @@ func (r *response) serveServerOptions() outcome {
 // bufferAndDispatch reads the whole request body into memory, and then dispatches the request. It is not used for
 // WebSocket handshakes or for HTTP handlers such as the proxy. Uploads of emulated WebSockets are streamed instead.
 func (x *exchange) bufferAndDispatch(req *request) outcome {
-	isUpload := req.target.Place == resolve.PlaceEmulation && req.target.Emulated.Kind == wse.Upstream
+	isUpload := req.target.Endpoint == resolve.EndpointEmulation && req.target.Emulated.Kind == wse.Upstream
 	if to, ok := x.w.otherLoopOf(req); ok {
 		return x.moveTo(to, req.raw)
 	}
 	switch {
-	case req.target.Place == resolve.PlaceBalancer && req.source:
+	case req.target.Endpoint == resolve.EndpointBalancer && req.source:
 		return x.balanceEvents(req)
 	case isUpload && req.via != httpxe.Enveloped && req.route.Balancer == nil:
 		return x.w.wse.upstream(x, req)
@@ -118,11 +118,11 @@ func (x *exchange) bufferAndDispatch(req *request) outcome {
 	if req.via == httpxe.Enveloped {
 		limit = MaxEnvelope
 	}
-	content, then := x.content(req, limit)
-	if content == nil {
+	body, then := x.content(req, limit)
+	if body == nil {
 		return then
 	}
-	req.body = content
+	req.body = body
 	if req.via == httpxe.Enveloped {
 		if err := req.unwrapEnvelope(&x.w.envelope); err != nil {
 			x.refused(BadRequest, req.route, req, err)
@@ -137,19 +137,19 @@ func (x *exchange) bufferAndDispatch(req *request) outcome {
 
 // dispatch serves a plain HTTP request whose body has been buffered.
 func (x *exchange) dispatch(req *request) outcome {
-	if req.target.Place == resolve.PlacePolicy {
+	if req.target.Endpoint == resolve.EndpointPolicy {
 		return x.serveAccessPolicy(req)
 	}
 	if req.isNewClient() {
 		x.w.reportArrival(x.t, req.Head)
 	}
-	switch req.target.Place {
-	case resolve.PlaceCookies:
+	switch req.target.Endpoint {
+	case resolve.EndpointCookies:
 		return x.w.wse.cookies(x, req)
-	case resolve.PlaceBalancer:
+	case resolve.EndpointBalancer:
 		req.form, req.purpose = formPlain, forBalancer
 		return x.balancePlain(req, ClientHTTP, nil)
-	case resolve.PlaceEvents:
+	case resolve.EndpointEvents:
 		r := eventRequest{w: x.w, conn: x, req: req}
 		return r.serve()
 	}
@@ -162,10 +162,10 @@ func (req *request) isNewClient() bool {
 	if req.route.Balancer != nil || req.balanced {
 		return false
 	}
-	if req.target.Place == resolve.PlaceEvents {
+	if req.target.Endpoint == resolve.EndpointEvents {
 		return !req.target.Events.Session
 	}
-	return req.target.Place == resolve.PlaceEmulation && req.target.Emulated.Kind == wse.Create
+	return req.target.Endpoint == resolve.EndpointEmulation && req.target.Emulated.Kind == wse.Create
 }
 
 // otherLoopOf returns the event loop that holds the emulated WebSocket or event stream named in req. ok reports whether
@@ -173,9 +173,9 @@ func (req *request) isNewClient() bool {
 func (w *Worker) otherLoopOf(req *request) (loop int, ok bool) {
 	isDataURL := req.target.Emulated.Kind == wse.Upstream || req.target.Emulated.Kind == wse.Downstream
 	switch {
-	case req.target.Place == resolve.PlaceEmulation && isDataURL:
+	case req.target.Endpoint == resolve.EndpointEmulation && isDataURL:
 		loop = w.Emulation.LoopOf(&req.target.Emulated.ID)
-	case req.target.Place == resolve.PlaceEvents && req.target.Events.Session:
+	case req.target.Endpoint == resolve.EndpointEvents && req.target.Events.Session:
 		loop = w.Emulation.LoopOf(&req.target.Events.ID)
 	default:
 		return 0, false
@@ -193,7 +193,7 @@ func (x *exchange) moveTo(loop int, p []byte) outcome {
 // addSlash redirects a request for /app to the route /app/.
 func (r *response) addSlash(req *request) outcome {
 	// A relative URL works even if a proxy in front has stripped a path prefix.
-	to := "./" + url.PathEscape(path.Base(req.target.Nearby.Path)) + "/"
+	to := "./" + url.PathEscape(path.Base(req.target.Intended.Path)) + "/"
 	if len(req.Query) > 0 {
 		to += "?" + string(req.Query)
 	}
@@ -209,7 +209,7 @@ func (r *response) addSlash(req *request) outcome {
 // notUpgraded responds with 426 and a hint to a plain HTTP request for a WebSocket service (RFC 9110 §15.5.22). People
 // send such requests to see whether the gateway is up.
 func (x *exchange) notUpgraded(req *request) outcome {
-	route, authority := req.target.Nearby, req.target.Authority
+	route, authority := req.target.Intended, req.target.Authority
 	x.refused(NotUpgraded, route, req, nil)
 	address := "ws://" + string(authority) + route.Path
 	switch {

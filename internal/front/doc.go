@@ -13,7 +13,7 @@
 //   - admission.go, rules.go, owners.go and refusalresponse.go: the access checks, which every protocol runs by
 //     calling admit.
 //   - answer.go: the responses that the gateway generates itself, and the outcome that every step returns.
-//   - site.go and visit*.go: a request at an HTTP handler ([httpsite.Site]). The type [visit] combines
+//   - handler.go and requestcontext.go: a request at an HTTP handler ([httpsite.Handler]). The type [requestContext] combines
 //     net/http's ResponseWriter and request body.
 //   - upgrade.go: a WebSocket handshake, after which package session owns the connection. backendhandshake.go waits for
 //     the backend's 101 first, if the response depends on it.
@@ -29,7 +29,7 @@
 //   - [extendedHandler] and [inner] (inner*.go): KAAZING's extended handshake inside a WebSocket.
 //   - [wseHandler] (wse*.go, cookies.go): KAAZING's WebSocket emulation over HTTP.
 //   - [eventRequest] (eventsource.go): event streams.
-//   - [returnAttempt] (return*.go) and [mcpListeners]: clients that resume a session.
+//   - [resumeAttempt] (resume*.go) and [mcpListeners]: clients that resume a session.
 //   - [relay] (relay*.go): clients that are proxied to another member.
 //   - [rendezvous]: reverse tunnels.
 //
@@ -37,11 +37,11 @@
 // connection that arrives elsewhere moves there ([Worker.MoveTo]). HTTP/2 arrives here as one HTTP/1.1 connection for
 // each stream, and TCP and UDP clients pass only the access checks ([Worker.AdmitStream]).
 //
-// keep*.go has the snapshots for a binary upgrade, in which the process re-executes. A reload in place needs none.
+// snapshot*.go and keepinner.go have the snapshots for a binary upgrade, in which the process re-executes. A reload in place needs none.
 //
 // All methods run on the loop of their connection unless their comment says "safe for any goroutine". What many
 // connections share is either immutable behind an atomic pointer ([Port]) or belongs to the loop's [Worker].
 //
 // The package opens no socket, starts no goroutine, and knows neither the configuration nor the cluster. It reaches them
-// through interfaces: [resolve.Router], [Balancer] and [Guard].
+// through interfaces: [resolve.Router], [Balancer] and [Authenticator].
 package front

@@ -18,9 +18,9 @@ type DryRun interface {
 	// further.
 	AuthServer(route *Route, v httpsite.Requester) (status int, fields []http1.Field)
 	// Balance simulates the choice of a cluster member for the request q, and writes it into a.
-	Balance(route *Route, q *Query, a *Answer)
-	// Visit is called instead of the route's HTTP handler, and returns the request handler for further events.
-	Visit(route *Route, v httpsite.Visit) httpsite.Visitor
+	Balance(route *Route, q *Query, a *Decision)
+	// Serve is called instead of the route's HTTP handler, and returns the request handler for further events.
+	Serve(route *Route, rc httpsite.RequestContext) httpsite.RequestHandler
 	// Open is called where a real request would start a session, a relay to another member, or a reverse tunnel.
 	Open(route *Route, r *session.Request)
 }

@@ -44,7 +44,7 @@ var readerHeaders = [...]string{"last-event-id", "cache-control", "kz-position",
 // allowReaderHeaders adds an Access-Control-Allow-Headers line to a preflight response for each of readerHeaders that
 // the preflight asks for, if the route may serve event streams.
 func (req *request) allowReaderHeaders() {
-	mayServeEvents := req.target.Place == resolve.PlaceEvents || req.target.Place == resolve.PlaceBalancer || req.route.Resumption != nil
+	mayServeEvents := req.target.Endpoint == resolve.EndpointEvents || req.target.Endpoint == resolve.EndpointBalancer || req.route.Resumption != nil
 	if !mayServeEvents || len(req.cors) == 0 {
 		return
 	}
@@ -94,7 +94,7 @@ func (x *exchange) balanceEvents(req *request) outcome {
 	}
 	switch a := x.queryBalancer(req, ClientEvents, nil); a.Action {
 	case ActionServe:
-		return x.admission.keepChoice(a, x.eventsHere(req, a))
+		return x.admission.saveDecision(a, x.serveEventsLocally(req, a))
 	case ActionRelay:
 		return x.relay(req, a)
 	default:
@@ -102,9 +102,9 @@ func (x *exchange) balanceEvents(req *request) outcome {
 	}
 }
 
-// eventsHere starts the event stream on this member, as if the client had connected to the service's own accept URI.
+// serveEventsLocally starts the event stream on this member, as if the client had connected to the service's own accept URI.
 // That route's admission rules apply too.
-func (x *exchange) eventsHere(req *request, a *Answer) outcome {
+func (x *exchange) serveEventsLocally(req *request, a *Decision) outcome {
 	if !a.Local.Events {
 		return x.w.res.nothing(req)
 	}
@@ -183,7 +183,7 @@ func (e *eventRequest) serve() outcome {
 			req.owners = w.ownersOf(e.stream)
 		}
 		if e.stream != nil || len(req.Since) == 0 { // Otherwise a new session starts at the client's last event ID.
-			req.purpose = forResumption
+			req.purpose = forEventReconnect
 		}
 	}
 	if then, ok := e.conn.admit(req); !ok {
@@ -202,11 +202,11 @@ func (e *eventRequest) serve() outcome {
 // open starts a stream of server-sent events for a client that has passed the access checks.
 func (e *eventRequest) open() outcome {
 	w, req := e.w, e.req
-	agreed, then := e.conn.negotiateProtocol(req, nil)
-	if agreed == nil {
+	handshake, then := e.conn.negotiateProtocol(req, nil)
+	if handshake == nil {
 		return then
 	}
-	w.res.Cookies = appendCookies(agreed, w.res.Cookies)
+	w.res.Cookies = appendCookies(handshake, w.res.Cookies)
 	s := w.Emulation.NewEventStream(&req.route.Route, req.Client.RemoteAddr(), req.source)
 	e.stream = s
 	s.Hold(&req.admission.claim)

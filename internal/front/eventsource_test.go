@@ -20,7 +20,7 @@ const (
 )
 
 // balancedEvents is a balancer for event streams.
-func balancedEvents(a Answer) (*Route, *fixedBalancer) {
+func balancedEvents(a Decision) (*Route, *fixedBalancer) {
 	b := &fixedBalancer{answer: a}
 	return &Route{Route: session.Route{Accept: "sse://localhost:8001/sse", Path: "/sse"}, Balancer: b, Origins: &origin.Policy{Accept: "http://localhost:8001"}}, b
 }
@@ -45,7 +45,7 @@ func TestWhoIsAnEventSource(t *testing.T) {
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			w, _ := newTestWorker()
-			route, b := balancedEvents(Answer{Action: ActionRedirect, Location: []byte("http://member/sse")})
+			route, b := balancedEvents(Decision{Action: ActionRedirect, Location: []byte("http://member/sse")})
 			c := httpRequest(w, route, "GET "+tt.target+" HTTP/1.1\r\n"+host+tt.lines+"\r\n")
 			if len(b.asked) != 1 || b.asked[0] != tt.want || !strings.Contains(c.text(), "Location: http://member/sse\r\n") {
 				t.Errorf("balancer asked %v, want %v; answer %q", b.asked, tt.want, c.text())
@@ -62,7 +62,7 @@ func TestEventSourceServedHere(t *testing.T) {
 	w, _ := newTestWorker()
 	here, e := eventsRoute()
 	here.Accept, here.Path = "sse://member:8002/news", "/news"
-	route, _ := balancedEvents(Answer{Action: ActionServe, Local: here, SetCookie: []byte("gwha-x=1")})
+	route, _ := balancedEvents(Decision{Action: ActionServe, Local: here, SetCookie: []byte("gwha-x=1")})
 	c := httpRequest(w, route, sourceGet)
 	head, events, _ := strings.Cut(c.text(), "\r\n\r\n")
 	if want := sourceHead + restOfHead + "Set-Cookie: gwha-x=1"; head != want || !retryLine.MatchString(events) {
@@ -76,7 +76,7 @@ func TestEventSourceServedHere(t *testing.T) {
 			t.Errorf("arrival %v", s.Arrival)
 		}
 	}
-	here.Guard = refusing{Login{Status: 403}}
+	here.Authenticator = refusing{Login{Status: 403}}
 	if got := httpRequest(w, route, sourceGet).text(); !strings.HasPrefix(got, "HTTP/1.1 403 ") || strings.Contains(got, "Set-Cookie") {
 		t.Errorf("the service's login does not hold: %q", got)
 	}
@@ -91,7 +91,7 @@ func (refusing) Native() bool                                                 { 
 const memberStream = "HTTP/1.1 200 OK\r\nConnection: close\r\nContent-Type: text/event-stream\r\n\r\nretry:700\n\ndata:hello\n\n"
 
 func tunnelledEvents() *Route {
-	route, _ := balancedEvents(Answer{})
+	route, _ := balancedEvents(Decision{})
 	route.Balancer = memberList{members: []string{"a", "b", "c"}}
 	return route
 }
@@ -136,8 +136,8 @@ func TestEventSourceFindsAnotherMember(t *testing.T) {
 	c := httpRequest(w, tunnelledEvents(), sourceGet)
 	l.dials[0].handler.Closed(errors.New("connection refused"))
 	l.dials[1].data([]byte(busy))
-	if len(l.dials) != maxTries {
-		t.Fatalf("%d members asked, want %d", len(l.dials), maxTries)
+	if len(l.dials) != maxRelayAttempts {
+		t.Fatalf("%d members asked, want %d", len(l.dials), maxRelayAttempts)
 	}
 	l.dials[2].data([]byte(memberStream))
 	if got := c.text(); !strings.HasPrefix(got, "HTTP/1.1 200 OK\r\n") || !strings.Contains(got, "\r\nSet-Cookie: at=c\r\n") || !strings.HasSuffix(got, "data:hello\n\n") {
@@ -155,7 +155,7 @@ func TestEventSourceComesBack(t *testing.T) {
 			return route
 		}
 	}
-	balanced := func(a Answer) func(*Worker) *Route {
+	balanced := func(a Decision) func(*Worker) *Route {
 		return func(*Worker) *Route { route, _ := balancedEvents(a); return route }
 	}
 	dialled := func(end func(*tape)) func(*Worker) *Route {
@@ -165,7 +165,7 @@ func TestEventSourceComesBack(t *testing.T) {
 		}
 	}
 	guarded := func(status int) func(*Worker) *Route {
-		return served(func(r *Route, _ *Worker) { r.Guard = refusing{Login{Status: status}} })
+		return served(func(r *Route, _ *Worker) { r.Authenticator = refusing{Login{Status: status}} })
 	}
 	for _, tt := range []struct {
 		name   string
@@ -180,12 +180,12 @@ func TestEventSourceComesBack(t *testing.T) {
 		{"too many logins", guarded(429), "429", false},
 		{"service withdrawn", served(func(r *Route, _ *Worker) { r.Unbound.Store(true) }), "404", false},
 		{"balancer withdrawn", func(*Worker) *Route {
-			route, _ := balancedEvents(Answer{})
+			route, _ := balancedEvents(Decision{})
 			route.Unbound.Store(true)
 			return route
 		}, "404", false},
-		{"no member", balanced(Answer{NoneStatus: 503}), "503", false},
-		{"no member, as KAAZING Gateway says it", balanced(Answer{NoneStatus: 404}), "404", true},
+		{"no member", balanced(Decision{NoneStatus: 503}), "503", false},
+		{"no member, as KAAZING Gateway says it", balanced(Decision{NoneStatus: 404}), "404", true},
 		{"members out of reach", dialled(func(t *tape) { t.handler.Closed(errors.New("connection refused")) }), "", false},
 		{"members full", dialled(func(t *tape) { t.data([]byte(busy)) }), "", false},
 		{"members refuse", dialled(func(t *tape) { t.data([]byte("HTTP/1.1 403 Forbidden\r\nContent-Length: 0\r\n\r\n")) }), "", true},

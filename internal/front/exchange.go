@@ -31,7 +31,7 @@ type exchange struct {
 	progress http1.Progress // progress records how far an incomplete request head has been parsed.
 	mark     reuse.Mark     // mark is bookkeeping for the pool of exchanges. Its position in the struct avoids padding.
 	// The http.keepalive.timeout of the last request's route. If it is 0, the port's timeout applies.
-	keep time.Duration
+	keepAliveTimeout time.Duration
 
 	// respondedAt is when the last HTTP response ended, relative to epoch, or 0. See [reuseGrace].
 	respondedAt time.Duration
@@ -40,17 +40,17 @@ type exchange struct {
 	companion *companion
 
 	// In stateReady, at most one of the next two fields owns the current request and gets the connection's events.
-	visit *visit   // Set while an HTTP handler, such as the proxy or the file server, serves the request.
-	wse   wseState // wse is active while the request is an upload or a long poll of an emulated WebSocket.
+	rc  *requestContext // Set while an HTTP handler, such as the proxy or the file server, serves the request.
+	wse wseState        // wse is active while the request is an upload or a long poll of an emulated WebSocket.
 
 	// The remaining fields describe the current request.
-	since     time.Time     // since is when the request head was complete.
-	record    *AccessRecord // record is the access log record, or nil if there is no access log.
-	requestID string        // requestID is empty unless Options.RequestIDHeader is set.
-	admission admission
-	handshake *backendHandshake // handshake is nil unless the WebSocket handshake has been forwarded to a backend.
-	pending   *pendingHandshake // pending is nil unless the sender of a handshake wants keepalives while it waits.
-	wait      *await            // wait tracks the request body in stateReadingBody.
+	requestStart time.Time     // requestStart is when the request head was complete.
+	record       *AccessRecord // record is the access log record, or nil if there is no access log.
+	requestID    string        // requestID is empty unless Options.RequestIDHeader is set.
+	admission    admission
+	handshake    *backendHandshake // handshake is nil unless the WebSocket handshake has been forwarded to a backend.
+	pending      *pendingHandshake // pending is nil unless the sender of a handshake wants keepalives while it waits.
+	wait         *await            // wait tracks the request body in stateReadingBody.
 }
 
 // An exchangeState says what an exchange is waiting for. A waiting request stays at the front of exchange.in, and is
@@ -73,7 +73,7 @@ const (
 // stateNew or that enters stateDone.
 func (x *exchange) setState(s exchangeState) {
 	if x.state == stateNew {
-		x.w.silent.Add(-1)
+		x.w.newConns.Add(-1)
 	}
 	x.state = s
 	if s == stateDone {
@@ -86,7 +86,7 @@ func (x *exchange) setState(s exchangeState) {
 func (w *Worker) Open(t session.Transport, p *Port) session.Handler {
 	x := w.takeExchange()
 	x.t, x.w, x.port, x.state = t, w, p, stateNew
-	w.silent.Add(1)
+	w.newConns.Add(1)
 	t.SetTimeout(x.idleTimeout())
 	return x
 }
@@ -155,14 +155,14 @@ func (x *exchange) Data(p []byte) {
 	switch {
 	case x.state == stateDone:
 		return
-	case x.visit != nil:
-		x.visit.data(p)
+	case x.rc != nil:
+		x.rc.data(p)
 		return
 	case x.wse.up != nil:
 		x.wse.up.data(p)
 		return
 	case x.wse.poll != nil, x.state > stateReadingBody:
-		x.parkMore(p)
+		x.appendPipelined(p)
 		return
 	}
 	if !x.in.isEmpty() {
@@ -209,7 +209,7 @@ func (x *exchange) serveRequests(p []byte) {
 			if isNewHead { // The timeout for a request head starts with its first byte.
 				x.t.SetTimeout(w.options.HeadTimeout)
 			}
-			x.hold(p)
+			x.bufferInput(p)
 			return
 		}
 		x.setState(stateReady)
@@ -226,9 +226,9 @@ func (x *exchange) serveRequests(p []byte) {
 			return
 		case waits:
 			if x.wse.poll != nil {
-				x.park(p[x.in.next:])
+				x.bufferPipelined(p[x.in.next:])
 			} else if x.state == stateAwaitingLogin || x.state == stateAwaitingBackend {
-				x.park(p)
+				x.bufferPipelined(p)
 			}
 			return
 		}
@@ -237,8 +237,8 @@ func (x *exchange) serveRequests(p []byte) {
 			return
 		}
 		p = p[x.in.next:]
-		if x.t.Over() {
-			x.park(p)
+		if x.t.Congested() {
+			x.bufferPipelined(p)
 			x.block()
 			return
 		}
@@ -275,7 +275,7 @@ func (x *exchange) localAddr() netip.AddrPort {
 
 // idleTimeout returns how long the connection may wait for its next request.
 func (x *exchange) idleTimeout() time.Duration {
-	return cmp.Or(x.keep, x.port.Idle, x.w.options.IdleTimeout)
+	return cmp.Or(x.keepAliveTimeout, x.port.Idle, x.w.options.IdleTimeout)
 }
 
 // end closes the connection once the queued output has been sent.
@@ -289,9 +289,9 @@ func (x *exchange) end() {
 // response.
 func (x *exchange) EOF() {
 	switch {
-	case x.visit != nil:
-		x.visit.eof()
-	case x.state == stateAwaitingLogin && x.admission.mayHalfClose && time.Since(x.since) < halfCloseWindow:
+	case x.rc != nil:
+		x.rc.eof()
+	case x.state == stateAwaitingLogin && x.admission.mayHalfClose && time.Since(x.requestStart) < halfCloseWindow:
 		x.halfClosed = true
 	default:
 		x.abandon()
@@ -305,8 +305,8 @@ func (x *exchange) abandon() {
 		x.unanswered(x.handshake.route)
 		x.cancelBackendHandshake()
 	}
-	if x.visit != nil {
-		x.abandonVisit(session.ByClient)
+	if x.rc != nil {
+		x.cancelRequest(session.ByClient)
 	}
 	if x.wse.isActive() {
 		x.wse.abort()
@@ -315,8 +315,8 @@ func (x *exchange) abandon() {
 
 // Drained implements [session.Handler]. The client has read the queued output, so writing can continue.
 func (x *exchange) Drained() {
-	if x.visit != nil {
-		x.visit.drained()
+	if x.rc != nil {
+		x.rc.drained()
 		return
 	}
 	if x.state == stateBlocked {
@@ -340,15 +340,15 @@ func (x *exchange) resume() {
 		x.awaitRequest()
 		return
 	}
-	x.serveHeld()
+	x.serveBuffered()
 }
 
 // Timeout handles the connection's timer. A request in progress gets the event. Otherwise the timer means that a
 // delayed request is due, the connection has been idle too long, or a request is arriving too slowly.
 func (x *exchange) Timeout() {
 	switch {
-	case x.visit != nil:
-		x.visit.timeout()
+	case x.rc != nil:
+		x.rc.timeout()
 		return
 	case x.wse.timeout():
 		return
@@ -370,13 +370,13 @@ func (x *exchange) Timeout() {
 
 // Closed is called when the connection has ended. It cancels the request in progress, and frees x for reuse.
 func (x *exchange) Closed(err error) {
-	switch v := x.visit; {
-	case v == nil:
-	case v.Tunnels():
-		v.sideEnded(session.Client, err)
-		v.endUpgrade(err)
+	switch rc := x.rc; {
+	case rc == nil:
+	case rc.IsUpgraded():
+		rc.sideEnded(session.Client, err)
+		rc.endUpgrade(err)
 	default:
-		v.EndedBy(session.Client, err)
+		rc.EndedBy(session.Client, err)
 	}
 	x.abandon()
 	x.recycle()
@@ -405,13 +405,13 @@ func parseHead(x *exchange, p []byte) (n int, err error) {
 	return w.req.ParseFrom(p, &x.progress, limits)
 }
 
-// nextRequest continues a keep-alive connection after a response, and serves any pipelined requests. answered is the
+// nextRequest continues a keep-alive connection after a response, and serves any pipelined requests. consumed is the
 // number of buffered bytes to drop first: the finished request, if it was saved for a retry.
-func (x *exchange) nextRequest(answered int) {
+func (x *exchange) nextRequest(consumed int) {
 	if !x.in.isEmpty() {
-		x.hold(x.in.bytes()[answered:])
+		x.bufferInput(x.in.bytes()[consumed:])
 	}
-	if x.t.Over() {
+	if x.t.Congested() {
 		x.block()
 		return
 	}

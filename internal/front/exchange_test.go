@@ -98,31 +98,31 @@ func TestSlowHeadIsCut(t *testing.T) {
 
 // A fixedBalancer always decides the same.
 type fixedBalancer struct {
-	answer Answer
+	answer Decision
 	asked  []ClientKind
 }
 
-func (b *fixedBalancer) Balance(q *Query, a *Answer) {
+func (b *fixedBalancer) Balance(q *Query, a *Decision) {
 	b.asked = append(b.asked, q.Client)
 	*a = b.answer
 }
 
-func balancerRoute(a Answer) (*Route, *fixedBalancer) {
+func balancerRoute(a Decision) (*Route, *fixedBalancer) {
 	b := &fixedBalancer{answer: a}
 	return &Route{Route: session.Route{Accept: "ws://localhost:8001/echo", Path: "/echo"}, Balancer: b, Origins: &origin.Policy{Accept: "http://localhost:8001"}}, b
 }
 
 // TestRedirects holds the bytes of protocol.md §4.5 (a) to (c).
 func TestRedirects(t *testing.T) {
-	member := Answer{Action: ActionRedirect, Location: []byte("http://node1.example.com:8081/echo")}
-	directive := Answer{Action: ActionRedirect, Location: []byte("ws://localhost:8001/echo1?.kl=Y")}
+	member := Decision{Action: ActionRedirect, Location: []byte("http://node1.example.com:8081/echo")}
+	directive := Decision{Action: ActionRedirect, Location: []byte("ws://localhost:8001/echo1?.kl=Y")}
 	cookie := member
 	cookie.SetCookie = []byte("gwha-x=1; Path=/echo; HttpOnly")
 	kl := strings.Replace(upgradeHead, "/echo", "/echo?.kl=Y", 1)
 	tests := []struct {
 		name   string
 		in     string
-		answer Answer
+		answer Decision
 		kind   ClientKind
 		want   string
 	}{
@@ -132,12 +132,12 @@ func TestRedirects(t *testing.T) {
 			"HTTP/1.1 302 Found\r\nDate: " + testDate + "\r\nlocation: http://node1.example.com:8081/echo\r\nServer: Kaazing Gateway\r\nSet-Cookie: gwha-x=1; Path=/echo; HttpOnly\r\nContent-Length: 0\r\n\r\n"},
 		{"b directive", kl, directive, ClientDirective,
 			upgradeAnswer + "\x82\x23\xEF\x83\xBFRws://localhost:8001/echo1?.kl=Y\x88\x02\x03\xE8"},
-		{"c directive, no member", kl, Answer{}, ClientDirective,
+		{"c directive, no member", kl, Decision{}, ClientDirective,
 			upgradeAnswer + "\x82\x04\xEF\x83\xBFR\x88\x02\x03\xE8"},
-		{"no member", upgradeHead, Answer{NoneStatus: 503}, ClientPlain,
+		{"no member", upgradeHead, Decision{NoneStatus: 503}, ClientPlain,
 			"HTTP/1.1 503 Service Unavailable\r\nContent-Type: text/html\r\nDate: " + testDate + "\r\nRetry-After: 1\r\nServer: Kaazing Gateway\r\nContent-Length: 71\r\n\r\n" +
 				"<html><head></head><body><h1>503 Service Unavailable</h1></body></html>"},
-		{"no member, compatible", upgradeHead, Answer{NoneStatus: 404}, ClientPlain,
+		{"no member, compatible", upgradeHead, Decision{NoneStatus: 404}, ClientPlain,
 			"HTTP/1.1 404 Not Found\r\nContent-Type: text/html\r\nDate: " + testDate + "\r\nServer: Kaazing Gateway\r\nContent-Length: 61\r\n\r\n" +
 				"<html><head></head><body><h1>404 Not Found</h1></body></html>"},
 	}
@@ -160,7 +160,7 @@ func TestRedirects(t *testing.T) {
 // TestRequestBehindRefusal: the connection of an upgrade that was refused serves what
 // comes next. One that does not says so in its answer.
 func TestRequestBehindRefusal(t *testing.T) {
-	balanced, _ := balancerRoute(Answer{Action: ActionRedirect, Location: []byte("http://b/echo")})
+	balanced, _ := balancerRoute(Decision{Action: ActionRedirect, Location: []byte("http://b/echo")})
 	echo, e := echoRoute()
 	refused := strings.Replace(upgradeHead, "Version: 13", "Version: 12", 1)
 	withBody := strings.Replace(refused, "\r\n\r\n", "\r\nContent-Length: 5\r\n\r\nGET /", 1)
@@ -194,7 +194,7 @@ func TestRequestBehindRefusal(t *testing.T) {
 // TestRedirectStorm: when many are sent on at once, their connections end, and each is told.
 func TestRedirectStorm(t *testing.T) {
 	w, l := newTestWorker()
-	route, _ := balancerRoute(Answer{Action: ActionRedirect, Location: []byte("http://b/echo")})
+	route, _ := balancerRoute(Decision{Action: ActionRedirect, Location: []byte("http://b/echo")})
 	kept := func() (n int) {
 		t.Helper()
 		for range 100 {
@@ -227,7 +227,7 @@ func (w *lingerWatcher) CloseFast() { w.isFast = true }
 
 func TestRedirectedClientThatHasSentMoreGetsALingeringClose(t *testing.T) {
 	w, _ := newTestWorker()
-	route, _ := balancerRoute(Answer{Action: ActionRedirect, Location: []byte("http://b/echo")})
+	route, _ := balancerRoute(Decision{Action: ActionRedirect, Location: []byte("http://b/echo")})
 	for range maxKept {
 		w.storms()
 	}
@@ -256,7 +256,7 @@ func TestOptionsOfTheServer(t *testing.T) {
 func TestServeHere(t *testing.T) {
 	w, _ := newTestWorker()
 	local, e := echoRoute()
-	route, _ := balancerRoute(Answer{Action: ActionServe, Local: local, SetCookie: []byte("gwha-x=1")})
+	route, _ := balancerRoute(Decision{Action: ActionServe, Local: local, SetCookie: []byte("gwha-x=1")})
 	c := connect(w, route)
 	c.data([]byte(upgradeHead))
 	want := strings.Replace(upgradeAnswer, "Upgrade: websocket\r\n\r\n", "Upgrade: websocket\r\nSet-Cookie: gwha-x=1\r\n\r\n", 1)
@@ -268,7 +268,7 @@ func TestServeHere(t *testing.T) {
 // TestRedirectAllocations: a redirect costs no allocation.
 func TestRedirectAllocations(t *testing.T) {
 	w, _ := newTestWorker()
-	route, _ := balancerRoute(Answer{Action: ActionRedirect, Location: []byte("http://node1.example.com:8081/echo")})
+	route, _ := balancerRoute(Decision{Action: ActionRedirect, Location: []byte("http://node1.example.com:8081/echo")})
 	b := silentBalancer{route.Balancer.(*fixedBalancer).answer}
 	route.Balancer = &b
 	p := &Port{}
@@ -288,9 +288,9 @@ func TestRedirectAllocations(t *testing.T) {
 	}
 }
 
-type silentBalancer struct{ answer Answer }
+type silentBalancer struct{ answer Decision }
 
-func (b *silentBalancer) Balance(_ *Query, a *Answer) { *a = b.answer }
+func (b *silentBalancer) Balance(_ *Query, a *Decision) { *a = b.answer }
 
 // TestServeHereKeepsTheServicesRules: who is served on a balancer's behalf is
 // judged as at the service's own accept.
@@ -309,7 +309,7 @@ func TestServeHereKeepsTheServicesRules(t *testing.T) {
 			local, e := echoRoute()
 			local.Origins = &origin.Policy{Accept: "http://member:8001"}
 			local.Unbound.Store(tt.unbound)
-			route, _ := balancerRoute(Answer{Action: ActionServe, Local: local})
+			route, _ := balancerRoute(Decision{Action: ActionServe, Local: local})
 			route.Origins = &origin.Policy{Accept: "http://localhost:8001", Constraints: []origin.Constraint{{Origin: "*", Methods: []string{"GET", "POST"}}}}
 			c := connect(w, route)
 			c.data([]byte(tt.head))
@@ -323,7 +323,7 @@ func TestServeHereKeepsTheServicesRules(t *testing.T) {
 // TestRelayIsDrained: a tunnel counts as a session and ends with a drain.
 func TestRelayIsDrained(t *testing.T) {
 	w, l := newTestWorker()
-	route, _ := balancerRoute(Answer{Action: ActionRelay, Authority: "127.0.0.5:8001", Path: "/echo"})
+	route, _ := balancerRoute(Decision{Action: ActionRelay, Authority: "127.0.0.5:8001", Path: "/echo"})
 	c := connect(w, route)
 	c.data([]byte(upgradeHead))
 	if w.Count() != 1 || route.Sessions() != 1 {

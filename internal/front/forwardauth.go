@@ -24,11 +24,11 @@ type ForwardAuth struct {
 	Timeout  time.Duration // Timeout is the longest wait for the server's response.
 	// Send sends a request to the authentication server, and returns the handler that proxies it, or nil on immediate
 	// failure.
-	Send func(httpsite.Requester) httpsite.Visitor
+	Send func(httpsite.Requester) httpsite.RequestHandler
 }
 
 // NeedsLogin reports whether the clients of r have to authenticate, with a realm or with an authentication server.
-func (r *Route) NeedsLogin() bool { return r.Guard != nil || r.ForwardAuth != nil }
+func (r *Route) NeedsLogin() bool { return r.Authenticator != nil || r.ForwardAuth != nil }
 
 var (
 	authServerDown = &Denial{Reason: "the authentication server has not responded", Remedy: "check the server in <kz:forward.auth>; the log says how it has failed"}
@@ -61,7 +61,7 @@ func checkForwardAuth(_ *Worker, req *request) verdict {
 	switch {
 	case s.state == subrequestFailed:
 		return req.refuse(Refusal{Reason: LoginPutOff, Denial: authServerDown, Status: http.StatusServiceUnavailable})
-	case s.state != subrequestAnswered:
+	case s.state != subrequestResponded:
 		return pending
 	case !s.admits():
 		return req.refuse(s.refusal())
@@ -116,7 +116,7 @@ func (r *response) passRefusal(s *subrequest) outcome {
 // authentication servers' responses.
 func (a *admission) applySubrequests(w *Worker, req *request, fields []http1.Field) []http1.Field {
 	mayBeRelayed := req.route.Balancer != nil
-	if req.purpose == forReturn {
+	if req.purpose == forResume {
 		_, isLocal := w.resumable.Registry().Locate(req.resume.ID)
 		mayBeRelayed = !isLocal
 	}

@@ -11,7 +11,7 @@ func TestHalfClosedRequestEndsAfterSilence(t *testing.T) {
 	request := fmt.Sprintf(pageHead, "", "")
 	for name, c := range map[string]struct {
 		sent  string
-		guard Guard
+		guard Authenticator
 		then  func(*slowReader)
 	}{
 		"no response":         {sent: request},
@@ -19,7 +19,7 @@ func TestHalfClosedRequestEndsAfterSilence(t *testing.T) {
 		"during the login":    {sent: fmt.Sprintf(pageHead, "", "Authorization: ann\r\n"), guard: askingGuard{}},
 		"quiet stream":        {sent: request, then: func(s *slowReader) { s.visit.Respond(200, []byte("OK"), nil, false) }},
 		"retry":               {sent: request, then: func(s *slowReader) { s.visit.Retry() }},
-		"pipelined":           {sent: request + request, then: func(s *slowReader) { s.visit.Reply().Fail(502, ""); s.visit.Answer() }},
+		"pipelined":           {sent: request + request, then: func(s *slowReader) { s.visit.Reply().Fail(502, ""); s.visit.SendReply() }},
 	} {
 		w, loop := newTestWorker()
 		site := new(slowReader)

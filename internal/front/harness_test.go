@@ -35,7 +35,7 @@ func (t *tape) Send(p []byte)                { t.sends++; t.out.Write(p) }
 func (t *tape) Lend(p []byte)                { t.lends++; t.Send(p) }
 func (t *tape) Pending() int                 { return t.pending }
 func (t *tape) Backlog() (int64, bool)       { return -int64(t.pending), t.pending > 0 }
-func (t *tape) Over() bool                   { return t.over }
+func (t *tape) Congested() bool              { return t.over }
 func (t *tape) SetLimit(n int)               { t.limit = n }
 func (t *tape) SetHighWater(int)             {}
 func (t *tape) Pause()                       { t.paused = true }
@@ -118,11 +118,11 @@ func (e *echoService) Open(session.Channel, *session.Request) session.Receiver {
 }
 func (e *echoService) Frame(ch session.Channel, f *wsproto.Frame) {
 	ch.SendFrame(f)
-	if ch.Over() {
+	if ch.Congested() {
 		ch.Pause()
 	}
 }
-func (e *echoService) Keep(session.Passage) (any, bool) { return nil, true }
+func (e *echoService) Snapshot(session.Passage) (any, bool) { return nil, true }
 func (e *echoService) Continue(session.Channel, any, session.Passage) session.Receiver {
 	return e
 }

@@ -39,4 +39,4 @@ func (x *exchange) switchToHTTP2(p []byte) bool {
 
 // ResetStream forwards a gRPC backend's RST_STREAM code to an HTTP/2 client, and reports whether it could. The caller
 // still has to abort the response with Cut.
-func (v *visit) ResetStream(code uint32) bool { return v.x.t.ResetStream(code) }
+func (rc *requestContext) ResetStream(code uint32) bool { return rc.x.t.ResetStream(code) }

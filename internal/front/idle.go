@@ -34,9 +34,9 @@ func CloseIfIdle(h session.Handler) ConnState {
 	switch {
 	case !ok, x.state == stateDone:
 		return ConnOther
-	case x.visit != nil && x.visit.route.Admin:
+	case x.rc != nil && x.rc.route.Admin:
 		return ConnOther
-	case !x.in.isEmpty() || x.visit != nil || x.wse.isActive():
+	case !x.in.isEmpty() || x.rc != nil || x.wse.isActive():
 		return ConnActive
 	case x.state == stateNew:
 		return ConnNew
@@ -51,16 +51,16 @@ func CloseIfIdle(h session.Handler) ConnState {
 	return ConnIdle
 }
 
-// owedRequestPoll is how often a connection past its keep-alive timeout checks whether its emulated WebSocket still
+// expectedRequestPoll is how often a connection past its keep-alive timeout checks whether its emulated WebSocket still
 // expects a request from the client.
-const owedRequestPoll = 500 * time.Millisecond
+const expectedRequestPoll = 500 * time.Millisecond
 
 // timeOutIdle closes a connection whose keep-alive timeout has expired, unless a WebSocket that is emulated over HTTP
 // still expects a request on it. A request that raced with the close would be lost and fail the session, because
 // clients need not repeat a POST. The session's own timeouts bound the wait.
 func (x *exchange) timeOutIdle() {
 	if x.wse.awaitsRequest() {
-		x.t.SetTimeout(owedRequestPoll)
+		x.t.SetTimeout(expectedRequestPoll)
 		return
 	}
 	x.end()

@@ -70,7 +70,7 @@ func newExtendedHandler(w *Worker) extendedHandler {
 
 // accept answers an admitted outer handshake, and hands the connection over to an [inner], which awaits the second
 // request. a is the balancer's decision, or nil if the client has connected to the service itself.
-func (h *extendedHandler) accept(c upgrader, req *request, a *Answer) outcome {
+func (h *extendedHandler) accept(c upgrader, req *request, a *Decision) outcome {
 	w, route, r, cors, early := h.w, req.route, req.Head, req.cors, req.early()
 	t, claim := req.Client, &req.admission.claim
 	var params wse.Params
@@ -150,7 +150,7 @@ func (h *extendedHandler) phase(i *inner) *session.Route {
 // dropPhases forgets the placeholder routes, which belong to the configuration before a reload.
 func (h *extendedHandler) dropPhases() {
 	for _, p := range h.phases {
-		session.DropTally(h.w.Worker, &p.Route, session.WebSockets)
+		session.DropCounters(h.w.Worker, &p.Route, session.WebSockets)
 	}
 	clear(h.phases)
 }
@@ -363,7 +363,7 @@ type innerConn struct{ *inner }
 // Data implements [session.Handler].
 func (c innerConn) Data(p []byte) {
 	c.ws.Data(p)
-	if !c.done && c.t.Over() {
+	if !c.done && c.t.Congested() {
 		c.t.Pause()
 	}
 }

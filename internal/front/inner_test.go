@@ -106,7 +106,7 @@ func (tokenGuard) Native() bool { return false }
 func TestChallengeInside(t *testing.T) {
 	w, _ := newTestWorker()
 	route, e := echoRoute()
-	route.Guard = tokenGuard{"Token 1:joe:welcome"}
+	route.Authenticator = tokenGuard{"Token 1:joe:welcome"}
 	c := connect(w, route)
 	c.data([]byte(wsxHead))
 	c.take()
@@ -125,7 +125,7 @@ func TestChallengeInside(t *testing.T) {
 func TestNativeClientAtApplicationRealm(t *testing.T) {
 	w, _ := newTestWorker()
 	route, _ := echoRoute()
-	route.Guard = tokenGuard{"Token wanted"}
+	route.Authenticator = tokenGuard{"Token wanted"}
 	c := connect(w, route)
 	c.data([]byte(upgradeHead))
 	if got := c.text(); !strings.HasPrefix(got, "HTTP/1.1 403 Forbidden\r\nContent-Type: text/html\r\nContent-Length: 61\r\n") {
@@ -159,7 +159,7 @@ func TestInnerRefusals(t *testing.T) {
 func TestExtendedAtBalancer(t *testing.T) {
 	w, _ := newTestWorker()
 	t.Run("d with directives", func(t *testing.T) {
-		route, b := balancerRoute(Answer{Action: ActionRedirect, Location: []byte("ws://node.kaazing.com:8001/echo?.kl=Y")})
+		route, b := balancerRoute(Decision{Action: ActionRedirect, Location: []byte("ws://node.kaazing.com:8001/echo?.kl=Y")})
 		c := connect(w, route)
 		c.data([]byte(wsxHead))
 		if got := string(c.take()); got != wsxAnswer+directiveN || b.asked[0] != ClientDirective {
@@ -173,7 +173,7 @@ func TestExtendedAtBalancer(t *testing.T) {
 	})
 	plainHead := strings.Replace(wsxHead, "?.kl=Y", "", 1)
 	t.Run("e without", func(t *testing.T) {
-		route, b := balancerRoute(Answer{Action: ActionRedirect, Location: []byte("http://node.kaazing.com:8001/echo")})
+		route, b := balancerRoute(Decision{Action: ActionRedirect, Location: []byte("http://node.kaazing.com:8001/echo")})
 		c := connect(w, route)
 		c.data([]byte(plainHead))
 		if got := string(c.take()); got != wsxAnswer+directiveN || b.asked[0] != ClientInner {
@@ -187,7 +187,7 @@ func TestExtendedAtBalancer(t *testing.T) {
 		}
 	})
 	t.Run("none without directives", func(t *testing.T) {
-		route, _ := balancerRoute(Answer{NoneStatus: 503})
+		route, _ := balancerRoute(Decision{NoneStatus: 503})
 		c := connect(w, route)
 		c.data([]byte(plainHead))
 		if got, want := string(c.take()), wsxAnswer+"\x82\x04\xEF\x83\xBFR"+close1000; got != want {
@@ -195,7 +195,7 @@ func TestExtendedAtBalancer(t *testing.T) {
 		}
 	})
 	t.Run("none with directives", func(t *testing.T) {
-		route, _ := balancerRoute(Answer{NoneStatus: 503})
+		route, _ := balancerRoute(Decision{NoneStatus: 503})
 		c := connect(w, route)
 		c.data([]byte(wsxHead))
 		c.data(masked(wsproto.OpText, true, []byte(innerPingPong)))

@@ -50,7 +50,7 @@ func TestAbuseInside(t *testing.T) {
 	} {
 		for _, atOnce := range []bool{false, true} {
 			route, e := echoRoute()
-			route.Guard = tokenGuard{"Token yes"}
+			route.Authenticator = tokenGuard{"Token yes"}
 			c, _ := inside(t, route)
 			var all []byte
 			for i := range tt.n - 1 {

@@ -29,7 +29,7 @@ func (i *inner) admit(r *wsx.Request) (*session.Request, verdict) {
 	if i.outer.request != nil {
 		req.Request = *i.outer.request
 	}
-	req.Client, req.Origin, req.Vendor = i.t, i.outer.page, true
+	req.Client, req.Origin, req.Kaazing = i.t, i.outer.page, true
 	if r.Authorization == nil {
 		req.inner.authorization = i.outer.authorization
 	}
@@ -58,7 +58,7 @@ func (i *inner) followReloads() bool {
 		return true
 	}
 	next := i.w.options.Current(&i.route.Route)
-	if next == nil || next.Site != nil || next.Events || (next.Balancer == nil) != (i.route.Balancer == nil) {
+	if next == nil || next.Handler != nil || next.Events || (next.Balancer == nil) != (i.route.Balancer == nil) {
 		return false
 	}
 	needsOuterRequest := next.Forwards || next.Sticky.ReadsRequest

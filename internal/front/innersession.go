@@ -75,13 +75,13 @@ func (b *bridge) Detach(code wsproto.Code) bool {
 
 // Detach disconnects the client during a graceful shutdown, if it can resume its response or WebSocket through another
 // cluster member. A WebSocket is closed with code. Detach reports false if it has left the client connected.
-func (v *visit) Detach(code wsproto.Code) bool {
-	if v.Tunnels() {
-		return v.bridge.Detach(code)
+func (rc *requestContext) Detach(code wsproto.Code) bool {
+	if rc.IsUpgraded() {
+		return rc.bridge.Detach(code)
 	}
-	if v.status == 0 || !v.inner.canResume() {
+	if rc.status == 0 || !rc.inner.canResume() {
 		return false
 	}
-	v.cancel(session.ByDrain)
+	rc.cancel(session.ByDrain)
 	return true
 }

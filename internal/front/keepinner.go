@@ -28,7 +28,7 @@ type KeptInner struct {
 }
 
 // Keep implements [session.Session].
-func (i *inner) Keep(session.Passage) (any, bool) {
+func (i *inner) Snapshot(session.Passage) (any, bool) {
 	o := &i.outer
 	if len(o.owners) > 0 { // the snapshot has no room for what they have granted
 		return nil, false
@@ -38,7 +38,7 @@ func (i *inner) Keep(session.Passage) (any, bool) {
 		Directives: o.directives, Marker: o.marker, Target: i.target, Challenges: i.challenges, Frames: i.frames, Asks: i.asks,
 	}
 	if q := o.request; q != nil {
-		k.Request, k.Fields, k.Host, k.Below, k.Query, k.Secure = true, linesOf(q.Fields), q.Host, q.Below, q.Query, q.Secure
+		k.Request, k.Fields, k.Host, k.Below, k.Query, k.Secure = true, linesOf(q.Fields), q.Host, q.Subpath, q.Query, q.Secure
 	}
 	if i.held != nil {
 		k.Held = slices.Clone(i.held.B)
@@ -46,14 +46,14 @@ func (i *inner) Keep(session.Passage) (any, bool) {
 	return k, true
 }
 
-// goOn continues the handshake inside ws.
-func (k *KeptInner) goOn(w *Worker, about *session.Kept, ws *websocket.KeptWebSocket, r *Route, p Passage) {
+// restoreSession continues the handshake inside ws.
+func (k *KeptInner) goOn(w *Worker, about *session.Snapshot, ws *websocket.WebSocketSnapshot, r *Route, p Passage) {
 	i := &inner{w: w, route: r, target: k.Target, challenges: k.Challenges, frames: k.Frames, asks: k.Asks, outer: outerRequest{
 		path: k.Path, protocols: k.Protocols, authorization: k.Authorization, accept: k.Accept, upgrade: k.Upgrade,
 		cors: fieldsOf(k.CORS), page: k.Page, directives: k.Directives, marker: k.Marker,
 	}}
 	if k.Request {
-		i.outer.request = &session.Request{Fields: fieldsOf(k.Fields), Host: k.Host, Below: k.Below, Query: k.Query, Secure: k.Secure}
+		i.outer.request = &session.Request{Fields: fieldsOf(k.Fields), Host: k.Host, Subpath: k.Below, Query: k.Query, Secure: k.Secure}
 	}
 	if len(k.Held) > 0 {
 		i.held = buffers.Clone(k.Held)

@@ -10,8 +10,8 @@ import (
 	"github.com/kzfast/kzfast/internal/session"
 )
 
-// A Guard authenticates and authorizes the clients of a route.
-type Guard interface {
+// An Authenticator authenticates and authorizes the clients of a route.
+type Authenticator interface {
 	// Check verifies the Authorization value that the client on t has sent, which is nil if there is none. If it has to
 	// ask a login server, it reports false and calls later exactly once, from any goroutine. It must not retain
 	// authorization.
@@ -20,7 +20,7 @@ type Guard interface {
 	Native() bool
 }
 
-// A Login is the result of checking a client's credentials with the route's [Guard].
+// A Login is the result of checking a client's credentials with the route's [Authenticator].
 type Login struct {
 	Principal string    // Principal is the user's name.
 	Roles     []string  // Roles are the user's roles.
@@ -50,7 +50,7 @@ func (l *Login) Reason() Reason {
 // loginTimeout bounds the wait for a check of credentials. It is a backstop: each authenticator has a shorter timeout.
 const loginTimeout = 30 * time.Second
 
-// A CredentialFinder is a [Guard] that extracts the credentials from a request itself. Other authenticators are given
+// A CredentialFinder is an [Authenticator] that extracts the credentials from a request itself. Other authenticators are given
 // the Authorization header.
 type CredentialFinder interface {
 	// Find returns the credentials to pass to Check, or nil if r has none. The result may alias r.
@@ -59,7 +59,7 @@ type CredentialFinder interface {
 
 // credentials extracts the credentials for the route's authenticator from q. It returns nil if there are none.
 func (r *Route) credentials(q *http1.Request) []byte {
-	if f, ok := r.Guard.(CredentialFinder); ok {
+	if f, ok := r.Authenticator.(CredentialFinder); ok {
 		return f.Find(q)
 	}
 	v, _ := q.Header("Authorization")
@@ -85,11 +85,11 @@ func isAuthorization(f http1.Field) bool { return http1.EqualFold(f.Name, "Autho
 
 // challengeOf returns the WWW-Authenticate value for a refused login, and whether the client can respond to it.
 // KAAZING's library handles every scheme, a browser only the standard ones, and a TCP or UDP client none.
-func (req *request) challengeOf(l *Login) (challenge string, answerable bool) {
+func (req *request) challengeOf(l *Login) (challenge string, canChallenge bool) {
 	switch {
-	case l.Status != http.StatusUnauthorized, req.form == formStream, req.isHandshake() && !req.route.Guard.Native():
+	case l.Status != http.StatusUnauthorized, req.form == formStream, req.isHandshake() && !req.route.Authenticator.Native():
 		return "", false
-	case req.isHandshake(), req.form == formSite:
+	case req.isHandshake(), req.form == formHandler:
 		return cmp.Or(l.Native, l.Challenge), true
 	}
 	return l.Challenge, true
@@ -101,11 +101,11 @@ func (req *request) logIn(l *Login) {
 	if l.Principal != "" || req.Principal == "" {
 		req.Principal, req.Roles, req.Ticket = l.Principal, l.Roles, l.Ticket
 	}
-	req.endBy(l.Expires)
+	req.limitExpiry(l.Expires)
 }
 
-// endBy moves the expiry of the request's login to t, if t is earlier. The zero time means no expiry.
-func (req *request) endBy(t time.Time) {
+// limitExpiry moves the expiry of the request's login to t, if t is earlier. The zero time means no expiry.
+func (req *request) limitExpiry(t time.Time) {
 	if t.IsZero() {
 		return
 	}
@@ -114,11 +114,11 @@ func (req *request) endBy(t time.Time) {
 	}
 }
 
-// askGuard authenticates req with the credentials in authorization, or simulates that in a [DryRun]. If now is false,
+// authenticate authenticates req with the credentials in authorization, or simulates that in a [DryRun]. If now is false,
 // the result is not known yet, and is passed to the callback later.
-func (w *Worker) askGuard(req *request, authorization []byte, later func(Login)) (l Login, now bool) {
+func (w *Worker) authenticate(req *request, authorization []byte, later func(Login)) (l Login, now bool) {
 	if w.dry != nil {
 		return w.dry.Login(req.route, req.Client, authorization)
 	}
-	return req.route.Guard.Check(req.Client, authorization, later)
+	return req.route.Authenticator.Check(req.Client, authorization, later)
 }

@@ -48,11 +48,11 @@ func FuzzLogin(f *testing.F) {
 }
 
 // guarded returns the answers to pieces behind a guard, with session ids made equal.
-func guarded(g Guard, pieces ...[]byte) string {
+func guarded(g Authenticator, pieces ...[]byte) string {
 	w, l := newTestWorker()
 	echo := originRoute()
 	events, _ := eventsRoute()
-	echo.Guard, events.Guard = g, g
+	echo.Authenticator, events.Authenticator = g, g
 	p := &Port{}
 	p.Routes.Store(&Routes{Router: twoRoutes{echo, events}})
 	c := &tape{}

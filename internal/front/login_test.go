@@ -25,7 +25,7 @@ func slowRoute() (*Worker, *Route, *echoService, *slowGuard) {
 	w, _ := newTestWorker()
 	route, e := echoRoute()
 	g := &slowGuard{}
-	route.Guard = g
+	route.Authenticator = g
 	return w, route, e, g
 }
 

@@ -35,7 +35,7 @@ func (w *Worker) mcpListeners() mcpListeners {
 
 // displace closes the disconnected GET stream of the MCP session m, for a request that opens a new one. It reports
 // whether the request has to wait. If so, wake runs on the loop when the request may be forwarded.
-func (l mcpListeners) displace(m resume.MCPSession, state *returnState, wake func()) (mustWait bool) {
+func (l mcpListeners) displace(m resume.MCPSession, state *resumeState, wake func()) (mustWait bool) {
 	state.displacedListener = true
 	loop := l.loop
 	mayHaveEnded := state.failed // A failed attempt to resume may have closed the stream. See [resume.Stream.Refused].

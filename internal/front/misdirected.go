@@ -27,7 +27,7 @@ func isProbe(r *http1.Request) bool {
 	return string(r.Method) == http.MethodOptions && r.Count(ProbeHeader) > 0
 }
 
-func (x *exchange) answerProbe(req *request) outcome {
+func (x *exchange) serveProbe(req *request) outcome {
 	instance := x.w.resumable.Registry().Owner
 	if instance == 0 {
 		return x.w.res.serveServerOptions()

@@ -18,12 +18,12 @@ func (req *request) isForeign() bool {
 // [origin.Request.IsOwnPage].
 func (req *request) isOwnPage(listed bool) bool {
 	head := req.Head
-	site, _ := head.Header("Sec-Fetch-Site")
+	fetchSite, _ := head.Header("Sec-Fetch-Site")
 	e := origin.Evidence{
-		Listed: listed, SameOrigin: string(site) == "same-origin",
+		Listed: listed, SameOrigin: string(fetchSite) == "same-origin",
 		// A web page cannot add headers to a WebSocket handshake.
-		CrossOrigin: http1.IsOneOf(site, "same-site", "cross-site") && !req.isHandshake(),
-		Read:        req.form == formSite && req.purpose != forSession && req.isGetOrHead(),
+		CrossOrigin: http1.IsOneOf(fetchSite, "same-site", "cross-site") && !req.isHandshake(),
+		Read:        req.form == formHandler && req.purpose != forSession && req.isGetOrHead(),
 	}
 	host, scheme := req.Proxied(req.route)
 	e.ProxyHost, e.ProxyTLS = host, resolve.IsSecureScheme(scheme)

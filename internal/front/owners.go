@@ -41,7 +41,7 @@ func checkOwners(w *Worker, req *request) verdict {
 		})
 		req.Owners = append(req.Owners, &owner.Route)
 		if owner.SessionTimeout > 0 {
-			req.endBy(time.Now().Add(owner.SessionTimeout))
+			req.limitExpiry(time.Now().Add(owner.SessionTimeout))
 		}
 		if req.Principal == "" {
 			req.logIn(&before)
@@ -78,7 +78,7 @@ func maxBodyOf(own *Route, owners []*Route) int64 {
 var errTwoUsers = http1.NewStatusError(http.StatusBadRequest, errors.New("the path may belong to several accepts, which know the client as different users"))
 
 // prepareHeaders adds identity headers to an admitted request: those from authentication servers, and those of the
-// other routes that its URL could match. For HTTP handlers, [exchange.startVisit] adds the other routes' headers
+// other routes that its URL could match. For HTTP handlers, [exchange.startHandler] adds the other routes' headers
 // instead. It reports false if the routes disagree about the user.
 func (x *exchange) prepareHeaders(req *request) (ok bool) {
 	isEnveloped := req.via == httpxe.Enveloped && req.route.Forwards && req.purpose == forSession
@@ -91,7 +91,7 @@ func (x *exchange) prepareHeaders(req *request) (ok bool) {
 	}
 	fields = x.admission.applySubrequests(x.w, req, fields)
 	hasOwners := len(req.grants) > 0 && req.route.Balancer == nil && req.purpose&(forSession|forResponse) != 0
-	if hasOwners && req.route.Site == nil {
+	if hasOwners && req.route.Handler == nil {
 		fields = x.applyOwners(req, fields)
 	}
 	req.Fields = fields

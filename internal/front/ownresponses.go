@@ -48,9 +48,9 @@ func (o *OwnResponses) addMissing(fields []http1.Field) []http1.Field {
 	if o == nil {
 		return fields
 	}
-	given := fields
+	original := fields
 	for _, f := range o.Headers.Added(headers.Login{}) {
-		if _, ok := http1.Find(given, string(f.Name)); !ok {
+		if _, ok := http1.Find(original, string(f.Name)); !ok {
 			fields = append(fields, f)
 		}
 	}

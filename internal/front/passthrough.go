@@ -10,13 +10,13 @@ import (
 // WebSocket it tracks frame boundaries, so that the gateway can insert its own Close frame. The client's reply then
 // reaches the server like any other frame, and tells it the close code.
 type passthrough struct {
-	cursor     wsproto.Cursor
-	closeFrame []byte   // closeFrame is the Close frame to send at the next frame boundary.
-	signals    *Signals // signals is nil unless the client uses one of kzfast's libraries.
-	state      passState
-	clock      *session.CloseClock // clock times the closing handshake. It is nil until that handshake starts.
-	isCutOff   bool                // The client's access has been revoked, so its input is discarded.
-	pingOwed   bool                // A Ping has to be sent at the next frame boundary.
+	cursor      wsproto.Cursor
+	closeFrame  []byte   // closeFrame is the Close frame to send at the next frame boundary.
+	signals     *Signals // signals is nil unless the client uses one of kzfast's libraries.
+	state       passState
+	clock       *session.CloseClock // clock times the closing handshake. It is nil until that handshake starts.
+	isCutOff    bool                // The client's access has been revoked, so its input is discarded.
+	pingPending bool                // A Ping has to be sent at the next frame boundary.
 	// ticket is used to report how the backend ends the WebSocket. It is 0 if there is nothing to report.
 	ticket outcomes.Ticket
 }
@@ -41,7 +41,7 @@ func (f *passthrough) forward(t session.Transport, p []byte) {
 			f.forwardMessages(t, p)
 			return
 		}
-		if f.pingOwed {
+		if f.pingPending {
 			n := f.cursor.SkipFrame(p)
 			t.Write(p[:n])
 			p = p[n:]
@@ -67,8 +67,8 @@ func (f *passthrough) forward(t session.Transport, p []byte) {
 
 // ping sends a Ping frame, or defers it until the frame that is being forwarded has ended.
 func (f *passthrough) ping(t session.Transport) {
-	f.pingOwed = !f.cursor.AtBoundary()
-	if !f.pingOwed && !f.cursor.SawClose() {
+	f.pingPending = !f.cursor.AtBoundary()
+	if !f.pingPending && !f.cursor.SawClose() {
 		t.Write(wsproto.AppendFrame(nil, wsproto.OpPing, nil))
 	}
 }

@@ -56,13 +56,13 @@ func (x *exchange) notePending(head *http1.Request) {
 }
 
 // restorePending restarts the keepalives for an unanswered handshake after a binary upgrade.
-func (v *visit) restorePending() {
-	if v.status != 0 || v.retryLen == 0 || v.x == nil {
+func (rc *requestContext) restorePending() {
+	if rc.status != 0 || rc.retryLen == 0 || rc.x == nil {
 		return
 	}
 	var head http1.Request
-	if n, err := head.Parse(bytes.Clone(v.x.in.bytes()), v.w.options.Head); n > 0 && err == nil && head.IsUpgrade() {
-		v.x.notePending(&head)
+	if n, err := head.Parse(bytes.Clone(rc.x.in.bytes()), rc.w.options.Head); n > 0 && err == nil && head.IsUpgrade() {
+		rc.x.notePending(&head)
 	}
 }
 

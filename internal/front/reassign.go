@@ -8,14 +8,14 @@ import (
 func (w *Worker) Reconfigure(o *Options) {
 	o.setDefaults()
 	o.strays = w.options.strays
-	w.options, w.name, w.AnswerTimeout = o, []byte(o.Server), o.HeadTimeout
+	w.options, w.name, w.ResponseTimeout = o, []byte(o.Server), o.HeadTimeout
 	w.Emulation.DetachTimeout, w.Emulation.Logger = o.DetachTimeout, o.Logger
 	w.extended.dropPhases()
 	// Pooled requests and scratch memory would keep the old configuration from being garbage collected.
-	w.visits.Clear()
-	w.asking = subrequestScratch{}
+	w.requestContexts.Clear()
+	w.authRequest = subrequestScratch{}
 	w.request, w.stream, w.res.delivery, w.upgrade = request{}, streamScratch{}, delivery{}, session.Upgrade{}
-	w.target, w.continued = target{}, target{}
+	w.target, w.resumedTarget = target{}, target{}
 }
 
 // Current returns the port that serves the next request on connection t: p itself, or its replacement after a
@@ -44,37 +44,37 @@ func (x *exchange) followReloads() (open bool) {
 
 // Reassign is called after a configuration reload, with the new route and service. An upgraded connection moves to
 // them, while an ordinary request finishes under the old configuration.
-func (v *visit) Reassign(r *session.Route, site session.ClaimHolder) {
-	if !v.Tunnels() {
+func (rc *requestContext) Reassign(r *session.Route, holder session.ClaimHolder) {
+	if !rc.IsUpgraded() {
 		return
 	}
 	// A throttle that is added in mid-stream cannot find the message boundaries.
-	v.throttle(upgradedClient{v.x}, session.Unframed, nil)
-	v.watchSilence()
-	if claim := v.claim(); claim != nil && site != nil {
-		site.MigrateClaim(claim)
+	rc.throttle(upgradedClient{rc.x}, session.Unframed, nil)
+	rc.watchSilence()
+	if claim := rc.claim(); claim != nil && holder != nil {
+		holder.MigrateClaim(claim)
 	}
-	if next := v.w.options.Current(r); next != nil {
-		v.route = next
+	if next := rc.w.options.Current(r); next != nil {
+		rc.route = next
 	}
-	if p := v.x.port.Current(v.x.t); p != nil {
-		v.x.port = p
+	if p := rc.x.port.Current(rc.x.t); p != nil {
+		rc.x.port = p
 	}
 }
 
 // Reassign is called after a configuration reload. It drops the relay's reference to the old port, and applies new
 // traffic limits if the relay leads to a backend.
 func (y *relay) Reassign(*session.Route, session.ClaimHolder) {
-	y.throttle(&y.near, session.Unframed, nil)
+	y.throttle(&y.clientEnd, session.Unframed, nil)
 	y.port = nil
 }
 
 // Reassign applies the traffic limits and the inactivity timeout of a reloaded configuration. The
 // [session.ClaimHolder], if not nil, is the new service, which counts the backend connection from now on.
-func (u *upgradeRelay) Reassign(_ *session.Route, site session.ClaimHolder) {
-	u.throttle(&u.near, session.Unframed, nil)
+func (u *upgradeRelay) Reassign(_ *session.Route, holder session.ClaimHolder) {
+	u.throttle(&u.clientEnd, session.Unframed, nil)
 	u.watchSilence()
-	if u.claim != nil && site != nil {
-		site.MigrateClaim(u.claim)
+	if u.claim != nil && holder != nil {
+		holder.MigrateClaim(u.claim)
 	}
 }

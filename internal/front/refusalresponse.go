@@ -18,7 +18,7 @@ func (r *response) respondToRefusal(req *request) outcome {
 		return r.passRefusal(f.subrequest)
 	case f.response != nil && req.form == formEmulated && f.response.Status != http.StatusNotFound:
 		return r.refuseWSE(f.response)
-	case f.response != nil && req.form == formSite && f.response.Status == http.StatusForbidden:
+	case f.response != nil && req.form == formHandler && f.response.Status == http.StatusForbidden:
 		return r.forbid()
 	case f.response != nil:
 		r.Refuse(f.response)
@@ -35,7 +35,7 @@ func (r *response) respondToRefusal(req *request) outcome {
 		return r.forbid()
 	case OriginRefused:
 		r.close = r.close || !req.isHandshake()
-		if req.form == formSite {
+		if req.form == formHandler {
 			return r.deny(http.StatusForbidden) // The CORS headers stay, so that the page can read the status.
 		}
 		return r.forbid()
@@ -44,7 +44,7 @@ func (r *response) respondToRefusal(req *request) outcome {
 	case AtClientLimit:
 		return r.refuseTooManyRequests(f.retryAfter)
 	case NoRoom:
-		if req.form == formSite { // Close the connection, to free it for other clients.
+		if req.form == formHandler { // Close the connection, to free it for other clients.
 			r.close = true
 		}
 	}

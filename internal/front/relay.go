@@ -18,16 +18,16 @@ import (
 // are on one event loop, and messages are not decoded. If the member is unreachable or full, the balancer chooses
 // another.
 //
-//	client ◀─── near ── relay ── far ───▶ member
+//	client ◀─── clientEnd ── relay ── serverEnd ───▶ member
 type relay struct {
 	session.Entry
-	w      *Worker
-	remote netip.AddrPort // remote is the client's address.
-	port   *Port          // port is the listener that accepted the client.
-	member string         // member names the cluster member to which the client is relayed.
-	near   relayEnd
-	far    relayEnd
-	tried  []string // tried lists the members tried for this client, the current one last.
+	w         *Worker
+	remote    netip.AddrPort // remote is the client's address.
+	port      *Port          // port is the listener that accepted the client.
+	member    string         // member names the cluster member to which the client is relayed.
+	clientEnd relayEnd
+	serverEnd relayEnd
+	tried     []string // tried lists the members tried for this client, the current one last.
 	// charged lists the services whose rate limit has counted the request, and must not count a retry.
 	charged          []string
 	requestID        string          // requestID is preserved for a retry.
@@ -38,7 +38,7 @@ type relay struct {
 	headLen          int             // headLen is the length of the request head at the front of sent.
 	// source has the response settings of an HTTP stream. It is nil for a WebSocket, and once the relay is open.
 	source        *delivery
-	isReturn      bool // The client is resuming a session that only the chosen cluster member holds, so no other can be tried.
+	isResume      bool // The client is resuming a session that only the chosen cluster member holds, so no other can be tried.
 	isTimed       bool // The member has to respond within memberResponseTimeout.
 	sawInterim    bool // The member has sent an interim response. If its backend then fails, another member is tried.
 	open          bool // The member's response has been forwarded to the client.
@@ -63,7 +63,7 @@ type relayEnd struct {
 
 func (w *Worker) newRelay() *relay {
 	y := &relay{w: w}
-	y.near, y.far = relayEnd{r: y, End: &y.client}, relayEnd{r: y, End: &y.server}
+	y.clientEnd, y.serverEnd = relayEnd{r: y, End: &y.client}, relayEnd{r: y, End: &y.server}
 	splice.Join(&y.client, &y.server)
 	return y
 }
@@ -72,10 +72,10 @@ func (w *Worker) newRelay() *relay {
 // and reading pauses.
 func (e *relayEnd) Data(p []byte) {
 	switch y := e.r; {
-	case e == &y.far && y.open:
+	case e == &y.serverEnd && y.open:
 		y.fromServer(p)
 		y.watchBacklog(len(p))
-	case e == &y.far:
+	case e == &y.serverEnd:
 		y.readResponse(p)
 	case y.discardsInput:
 	case y.open:
@@ -103,7 +103,7 @@ func (e *relayEnd) EOF() {
 func (e *relayEnd) noteEnd(err error) {
 	switch y := e.r; {
 	case !y.open:
-	case e == &y.near:
+	case e == &y.clientEnd:
 		y.sideEnded(session.Client, err)
 	default:
 		y.sideEnded(session.Backend, err)
@@ -112,7 +112,7 @@ func (e *relayEnd) noteEnd(err error) {
 
 // cause returns the reason to record for the session if this side closes first.
 func (e *relayEnd) cause() session.End {
-	if e == &e.r.near {
+	if e == &e.r.clientEnd {
 		return session.ByClient
 	}
 	return session.ByServer
@@ -124,7 +124,7 @@ func (e *relayEnd) Timeout() {
 	switch y := e.r; {
 	case !y.open: // The member did not respond in time.
 		e.t.Abort()
-	case e == &y.near:
+	case e == &y.clientEnd:
 		y.clientTimeout()
 	default:
 		e.End.Timeout()
@@ -142,7 +142,7 @@ func (y *relay) Close(code wsproto.Code, reason string) {
 		return
 	}
 	y.State = session.StateEnded
-	for _, e := range []*relayEnd{&y.near, &y.far} {
+	for _, e := range []*relayEnd{&y.clientEnd, &y.serverEnd} {
 		switch {
 		case e.t == nil:
 		case y.open && !y.client.Framed:
@@ -160,7 +160,7 @@ func (y *relay) RemoteAddr() netip.AddrPort { return y.remote }
 func (y *relay) Kind() session.Kind { return session.KindBridge }
 
 // Connection returns the client's connection, or nil once it has closed.
-func (y *relay) Connection() session.Transport { return y.near.t }
+func (y *relay) Connection() session.Transport { return y.clientEnd.t }
 
 // Served returns nil, because no local service has state for a client that is proxied to another member.
 func (y *relay) Served() any { return nil }
@@ -169,7 +169,7 @@ func (y *relay) Served() any { return nil }
 func (y *relay) Describe(*session.About) {}
 
 // HasBacklog reports whether output is queued because the client reads too slowly.
-func (y *relay) HasBacklog() bool { return session.IsBehind(y.near.t) }
+func (y *relay) HasBacklog() bool { return session.IsBehind(y.clientEnd.t) }
 
 // IsWaiting reports whether the other cluster member has yet to respond to the client's request.
 func (y *relay) IsWaiting() bool { return y.awaitsMember() }
@@ -186,15 +186,15 @@ func (y *relay) Drain(code wsproto.Code) bool {
 func (w *Worker) VerifyRelays(member string) {
 	w.Walk(func(c session.Session) bool {
 		y, ok := c.(*relay)
-		if !ok || y.member != member || y.far.t == nil {
+		if !ok || y.member != member || y.serverEnd.t == nil {
 			return true
 		}
 		if y.open {
-			y.far.t.Verify()
+			y.serverEnd.t.Verify()
 		} else {
 			// The balancer now prefers any other member. If there is none, this one may have been only slow.
 			y.tried = slices.DeleteFunc(y.tried, func(m string) bool { return m == member })
-			y.far.t.Abort()
+			y.serverEnd.t.Abort()
 		}
 		return true
 	}, nil)
@@ -202,7 +202,7 @@ func (w *Worker) VerifyRelays(member string) {
 
 // remove takes the relay off the worker's list once both connections have closed.
 func (y *relay) remove() {
-	if y.near.t == nil && y.far.t == nil {
+	if y.clientEnd.t == nil && y.serverEnd.t == nil {
 		y.expiry.disarm()
 		y.stopWatching()
 		y.w.Over(y, wsproto.CodeNormal)
@@ -216,17 +216,17 @@ func (e *relayEnd) Closed(err error) {
 	y := e.r
 	e.t = nil
 	e.noteEnd(err)
-	if e == &y.near {
+	if e == &y.clientEnd {
 		y.Ends(session.ByClient)
 	}
 	defer y.remove()
-	mayTryAnother := e == &y.far && y.mayRetry()
-	isOwnerGone := e == &y.far && y.isReturn && y.awaitsMember() && errors.Is(err, syscall.ECONNREFUSED)
+	mayTryAnother := e == &y.serverEnd && y.mayRetry()
+	isOwnerGone := e == &y.serverEnd && y.isResume && y.awaitsMember() && errors.Is(err, syscall.ECONNREFUSED)
 	if mayTryAnother || isOwnerGone {
 		y.retry()
 		return
 	}
-	if e == &y.far && y.near.t != nil && !y.open {
+	if e == &y.serverEnd && y.clientEnd.t != nil && !y.open {
 		y.giveUp()
 	}
 	y.releaseHandshake()
@@ -234,8 +234,8 @@ func (e *relayEnd) Closed(err error) {
 	switch {
 	case y.open:
 		e.End.Closed(err)
-	case y.far.t != nil:
-		y.far.t.Close()
+	case y.serverEnd.t != nil:
+		y.serverEnd.t.Close()
 	}
 }
 
@@ -252,21 +252,21 @@ const (
 // watchBacklog starts tracking the client's reading whenever another backlogStep bytes have been forwarded. n is the
 // size of the latest write.
 func (y *relay) watchBacklog(n int) {
-	if y.reading != nil || y.Out.Volume().Bytes%backlogStep >= uint64(n) || y.frames.state != passOpen || y.near.t == nil {
+	if y.reading != nil || y.Out.Volume().Bytes%backlogStep >= uint64(n) || y.frames.state != passOpen || y.clientEnd.t == nil {
 		return
 	}
 	y.reading = new(session.ReadProgress)
-	y.reading.Look(y.w.Worker, y.near.t)
+	y.reading.Check(y.w.Worker, y.clientEnd.t)
 	y.w.Loop.After(backlogInterval, y.reportReading)
 }
 
 func (y *relay) reportReading() {
-	if y.near.t == nil || y.far.t == nil {
+	if y.clientEnd.t == nil || y.serverEnd.t == nil {
 		return
 	}
-	isReading := y.reading.Look(y.w.Worker, y.near.t)
-	if at := y.clientFrames; isReading && at != nil && at.AtBoundary() && !at.SawClose() && !y.frames.isCutOff && !y.far.t.Over() {
-		y.far.t.Write(websocket.AppendSignOfLife(y.w.Worker, nil, session.BackendSide))
+	isReading := y.reading.Check(y.w.Worker, y.clientEnd.t)
+	if at := y.clientFrames; isReading && at != nil && at.AtBoundary() && !at.SawClose() && !y.frames.isCutOff && !y.serverEnd.t.Congested() {
+		y.serverEnd.t.Write(websocket.AppendSignOfLife(y.w.Worker, nil, session.BackendSide))
 	}
 	if isReading || y.reading.IsBehind() {
 		y.w.Loop.After(backlogInterval, y.reportReading)

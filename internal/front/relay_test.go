@@ -17,7 +17,7 @@ func TestRelay(t *testing.T) {
 	addr := netip.MustParseAddrPort("127.0.0.5:8001")
 	var dialled netip.AddrPort
 	l.onDial = func(a netip.AddrPort, _ *tape) { dialled = a }
-	route, _ := balancerRoute(Answer{Action: ActionRelay, Dial: addr, Authority: "127.0.0.5:8001", Path: "/echo", SetCookie: []byte("gwha-x=1"), Client: "none"})
+	route, _ := balancerRoute(Decision{Action: ActionRelay, Dial: addr, Authority: "127.0.0.5:8001", Path: "/echo", SetCookie: []byte("gwha-x=1"), Client: "none"})
 	c := connect(w, route)
 	c.data([]byte(strings.Replace(upgradeHead, "/echo HTTP", "/echo?a=1 HTTP", 1) + "early"))
 	if dialled != addr {
@@ -66,7 +66,7 @@ func TestRelay(t *testing.T) {
 // What a member refuses is answered, and no more asked of it.
 func TestRelayRefused(t *testing.T) {
 	w, l := newTestWorker()
-	route, _ := balancerRoute(Answer{Action: ActionRelay, Dial: netip.MustParseAddrPort("127.0.0.5:8001"), Authority: "127.0.0.5:8001", Path: "/echo"})
+	route, _ := balancerRoute(Decision{Action: ActionRelay, Dial: netip.MustParseAddrPort("127.0.0.5:8001"), Authority: "127.0.0.5:8001", Path: "/echo"})
 	c := connect(w, route)
 	c.data([]byte(upgradeHead + "GET /early HTTP/1.1\r\n\r\n"))
 	member := l.dials[0]
@@ -87,7 +87,7 @@ func TestRelayRefused(t *testing.T) {
 // own: nothing that it sends now would be answered.
 func TestRelayRefusedEndsBothConnections(t *testing.T) {
 	w, l := newTestWorker()
-	route, _ := balancerRoute(Answer{Action: ActionRelay, Authority: "localhost:8001", Path: "/echo"})
+	route, _ := balancerRoute(Decision{Action: ActionRelay, Authority: "localhost:8001", Path: "/echo"})
 	c := connect(w, route)
 	c.data([]byte(upgradeHead))
 	far := l.dials[0]
@@ -107,7 +107,7 @@ func TestRelayRefusedEndsBothConnections(t *testing.T) {
 // A member that trusts this one must not be told what the client says of itself.
 func TestRelayNamesClient(t *testing.T) {
 	w, l := newTestWorker()
-	route, _ := balancerRoute(Answer{Action: ActionRelay, Dial: netip.MustParseAddrPort("127.0.0.5:8001"), Authority: "127.0.0.5:8001", Path: "/echo"})
+	route, _ := balancerRoute(Decision{Action: ActionRelay, Dial: netip.MustParseAddrPort("127.0.0.5:8001"), Authority: "127.0.0.5:8001", Path: "/echo"})
 	c := connect(w, route)
 	c.data([]byte(strings.Replace(upgradeHead, "\r\n\r\n", "\r\nX-Forwarded-For: 1.1.1.1\r\nForwarded: for=1.1.1.1\r\nkz-relayed-client: 1.1.1.1\r\n\r\n", 1)))
 	if got := l.dials[0].text(); strings.Contains(got, "1.1.1.1") || !strings.Contains(got, "\r\nX-Forwarded-For: 127.0.0.9\r\n") {
@@ -122,11 +122,11 @@ type memberList struct {
 	here    *Route
 }
 
-func (b memberList) Balance(q *Query, a *Answer) {
-	*a = Answer{NoneStatus: 503}
+func (b memberList) Balance(q *Query, a *Decision) {
+	*a = Decision{NoneStatus: 503}
 	for i, m := range b.members {
 		if !slices.Contains(q.Avoid, m) {
-			*a = Answer{
+			*a = Decision{
 				Action: ActionRelay, Member: m, Dial: netip.MustParseAddrPort(fmt.Sprintf("127.0.0.%d:8001", i+2)),
 				Authority: m + ":8001", Path: "/echo", SetCookie: []byte("at=" + m),
 			}
@@ -134,7 +134,7 @@ func (b memberList) Balance(q *Query, a *Answer) {
 		}
 	}
 	if b.here != nil {
-		*a = Answer{Action: ActionServe, Local: b.here}
+		*a = Decision{Action: ActionServe, Local: b.here}
 	}
 }
 
@@ -142,7 +142,7 @@ const busy = "HTTP/1.1 503 Service Unavailable\r\nRetry-After: 1\r\nContent-Leng
 
 func TestRelayAsksAnotherMember(t *testing.T) {
 	w, l := newTestWorker()
-	route, _ := balancerRoute(Answer{})
+	route, _ := balancerRoute(Decision{})
 	route.Balancer = memberList{members: []string{"a", "b", "c"}}
 	c := connect(w, route)
 	c.data([]byte(upgradeHead + "early"))
@@ -175,7 +175,7 @@ func TestRelayAsksAnotherMember(t *testing.T) {
 // A member that misses its heartbeats remains the last resort, also for a client that was waiting for its response.
 func TestRelayAsksTheOnlyMemberAgainAfterAFalseAlarm(t *testing.T) {
 	w, l := newTestWorker()
-	route, _ := balancerRoute(Answer{})
+	route, _ := balancerRoute(Decision{})
 	route.Balancer = memberList{members: []string{"a"}}
 	c := connect(w, route)
 	c.data([]byte(upgradeHead))
@@ -207,18 +207,18 @@ func TestRelayGivesUp(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			w, l := newTestWorker()
-			route, _ := balancerRoute(Answer{})
+			route, _ := balancerRoute(Decision{})
 			route.Balancer = memberList{members: []string{"a", "b", "c", "d"}}
 			c := connect(w, route)
 			c.data([]byte(upgradeHead))
-			for i := range maxTries {
+			for i := range maxRelayAttempts {
 				if len(l.dials) != i+1 {
 					t.Fatalf("%d members asked, want %d", len(l.dials), i+1)
 				}
 				end(l.dials[i])
 			}
-			if len(l.dials) != maxTries {
-				t.Errorf("%d members asked, want %d", len(l.dials), maxTries)
+			if len(l.dials) != maxRelayAttempts {
+				t.Errorf("%d members asked, want %d", len(l.dials), maxRelayAttempts)
 			}
 			if got := c.text(); !strings.HasPrefix(got, "HTTP/1.1 503 ") || !strings.Contains(got, "Retry-After: 1") || strings.Contains(got, "Set-Cookie") {
 				t.Errorf("client got %q, want 503 with Retry-After and no cookie", got)
@@ -234,7 +234,7 @@ func TestRelayGivesUp(t *testing.T) {
 func TestRelayEndsHere(t *testing.T) {
 	w, l := newTestWorker()
 	here, e := echoRoute()
-	route, _ := balancerRoute(Answer{})
+	route, _ := balancerRoute(Decision{})
 	route.Balancer = memberList{members: []string{"a"}, here: here}
 	c := connect(w, route)
 	c.data([]byte(upgradeHead))
@@ -247,7 +247,7 @@ func TestRelayEndsHere(t *testing.T) {
 // A member that closes while this one drains is no reason to ask another.
 func TestRelayIsNotRepeatedInADrain(t *testing.T) {
 	w, l := newTestWorker()
-	route, _ := balancerRoute(Answer{})
+	route, _ := balancerRoute(Decision{})
 	route.Balancer = memberList{members: []string{"a", "b"}}
 	c := connect(w, route)
 	c.data([]byte(upgradeHead))
@@ -261,7 +261,7 @@ func TestRelayIsNotRepeatedInADrain(t *testing.T) {
 // A member that did not let one request in may let the next one in.
 func TestNextRequestAsksAllMembersAgain(t *testing.T) {
 	w, l := newTestWorker()
-	route, _ := balancerRoute(Answer{})
+	route, _ := balancerRoute(Decision{})
 	route.Balancer = memberList{members: []string{"a"}}
 	c := connect(w, route)
 	c.data([]byte(upgradeHead))

@@ -15,8 +15,8 @@ import (
 	"github.com/kzfast/kzfast/wsproto"
 )
 
-// maxTries is the maximum number of members to which one request is relayed.
-const maxTries = 3
+// maxRelayAttempts is the maximum number of members to which one request is relayed.
+const maxRelayAttempts = 3
 
 // A relayedConn is an HTTP connection that a [relay] can take over, together with the keepalives of its handshake.
 type relayedConn interface {
@@ -26,7 +26,7 @@ type relayedConn interface {
 
 // start takes over the connection of an admitted client, dials the member, and sends it the client's request with the
 // member's host and path.
-func (y *relay) start(c relayedConn, req *request, a *Answer) outcome {
+func (y *relay) start(c relayedConn, req *request, a *Decision) outcome {
 	w, route, r := y.w, req.route, req.Head
 	client, admission := req.Client, req.admission
 	y.remote, y.port, y.member, y.responseHead = client.RemoteAddr(), req.port, a.Member, buffers.Get(0)
@@ -41,12 +41,12 @@ func (y *relay) start(c relayedConn, req *request, a *Answer) outcome {
 		y.refusalCookieLen = int32(len(y.cookie))
 	}
 	y.charged, y.requestID, y.route = slices.Clone(admission.charged), req.ID, route
-	if mover := session.Mover(r); mover != "" { // Greetings and heartbeats are left to the other member.
+	if mover := session.MoveToken(r); mover != "" { // Greetings and heartbeats are left to the other member.
 		y.frames.signals = &Signals{Mover: mover}
 	}
 	y.tried, y.sent, y.headLen = append(slices.Clip(admission.tried), a.Member), bytes.Clone(req.raw), req.headLen
-	y.isReturn = req.purpose&(forReturn|forAck) != 0
-	resumesStream := y.isReturn && !req.upgrade
+	y.isResume = req.purpose&(forResume|forAck) != 0
+	resumesStream := y.isResume && !req.upgrade
 	if w.res.source || resumesStream {
 		d := w.res.delivery
 		d.own()
@@ -55,29 +55,29 @@ func (y *relay) start(c relayedConn, req *request, a *Answer) outcome {
 	w.Out = append(appendRelayed(w.Out[:0], r, a), a.Lines...)
 	w.Out = append(append(append(w.Out, RelayedClient+": "...), a.Client...), "\r\n"...)
 	host, secure := req.target.RawPublicHost(route)
-	if y.isReturn { // Only a login server sees a request that resumes a session, and it needs the normalized host.
+	if y.isResume { // Only a login server sees a request that resumes a session, and it needs the normalized host.
 		host, _ = req.target.Public(route)
 	}
 	w.Out = headers.InRelay.AppendLines(w.Out, &headers.Client{Addr: y.remote.Addr(), Host: host, Secure: secure})
 	// "Connection: close" makes the member close after an error response, and say so to the client.
 	w.Out = append(w.Out, "Connection: close\r\n\r\n"...)
 	request := bytes.Clone(w.Out)
-	y.near.t, y.pending = client, c.takePending()
+	y.clientEnd.t, y.pending = client, c.takePending()
 	client.SetTimeout(0)
-	client.SetHandler(&y.near)
+	client.SetHandler(&y.clientEnd)
 	w.Add(y, &route.Route, session.Relays)
 	y.Hold(&admission.claim)
 	w.Identify(y, &req.Request)
-	patience := memberResponseTimeout
+	responseTimeout := memberResponseTimeout
 	y.isTimed = !a.NoResponseTimeout
 	if a.NoResponseTimeout {
-		patience = 0
+		responseTimeout = 0
 	}
 	w.Loop.Dial(session.DialInfo{Addr: a.Dial, Path: a.DialPath, Timeout: memberDialTimeout}, func(t session.Transport) session.Handler {
-		y.far.t = t
+		y.serverEnd.t = t
 		t.Write(request)
-		t.SetTimeout(patience)
-		return &y.far
+		t.SetTimeout(responseTimeout)
+		return &y.serverEnd
 	})
 	c.recycle()
 	return ended
@@ -92,12 +92,12 @@ const RelayedClient = headers.RelayedClient
 const memberDialTimeout = time.Second
 
 // memberResponseTimeout bounds the wait for a member's response, including the time to connect, unless
-// [Answer].NoResponseTimeout is set. Each interim response restarts it.
+// [Decision].NoResponseTimeout is set. Each interim response restarts it.
 const memberResponseTimeout = 3 * waitInterval
 
 // appendRelayed appends the request line and headers for the member, without the final blank line. It drops the
 // client's own forwarding headers, because the member trusts the relay to set them.
-func appendRelayed(dst []byte, r *http1.Request, a *Answer) []byte {
+func appendRelayed(dst []byte, r *http1.Request, a *Decision) []byte {
 	dst = append(append(dst, cmp.Or(a.Method, "GET")...), ' ')
 	dst = append(dst, a.Path...)
 	if len(r.RawQuery) > 0 {
@@ -107,7 +107,7 @@ func appendRelayed(dst []byte, r *http1.Request, a *Answer) []byte {
 	dst = append(strconv.AppendInt(dst, int64(r.Minor), 10), "\r\nHost: "...)
 	dst = append(append(dst, a.Authority...), "\r\n"...)
 	for _, f := range r.Headers() {
-		if http1.IsOneOf(f.Name, "Host", RelayedClient, relayedReturn, "Content-Length", "Transfer-Encoding", "Expect") || headers.InRelay.Replaces(f.Name) {
+		if http1.IsOneOf(f.Name, "Host", RelayedClient, relayedResumeHeader, "Content-Length", "Transfer-Encoding", "Expect") || headers.InRelay.Replaces(f.Name) {
 			continue
 		}
 		dst = append(append(dst, f.Name...), ": "...)
@@ -126,34 +126,34 @@ func (y *relay) readResponse(p []byte) {
 		end = headEnd(y.responseHead.B)
 		if y.isTimed {
 			y.sawInterim = true
-			y.far.t.SetTimeout(memberResponseTimeout)
+			y.serverEnd.t.SetTimeout(memberResponseTimeout)
 		}
 	}
 	switch {
 	case end < 0 && len(y.responseHead.B) > maxRelayedHead:
-		y.far.t.Abort()
+		y.serverEnd.t.Abort()
 		return
 	case end < 0:
 		return
 	}
-	status, agrees := statusOf(y.responseHead.B[:end]), 101
+	status, successStatus := statusOf(y.responseHead.B[:end]), 101
 	if y.source != nil {
-		agrees = 200
+		successStatus = 200
 	}
 	hasBackendFailed := status == 502 || status == 504
 	hasFailedAfterWait := y.sawInterim && hasBackendFailed
 	isUnavailable := status == 503 || hasFailedAfterWait
 	switch {
-	case isUnavailable && y.mayRetry(), status == 410 && y.isReturn && y.awaitsMember():
-		far := y.far.t
+	case isUnavailable && y.mayRetry(), status == 410 && y.isResume && y.awaitsMember():
+		memberConn := y.serverEnd.t
 		y.retry()
-		far.Abort()
-	case status == agrees:
+		memberConn.Abort()
+	case status == successStatus:
 		y.begin(end)
 	case y.source != nil && IsTemporaryStatus(status):
-		far := y.far.t
+		memberConn := y.serverEnd.t
 		y.giveUp()
-		far.Abort()
+		memberConn.Abort()
 	default:
 		y.forwardRefusal(end)
 	}
@@ -164,12 +164,12 @@ func (y *relay) readResponse(p []byte) {
 // rules.
 func (y *relay) begin(end int) {
 	y.splice(y.source != nil)
-	y.far.t.SetTimeout(0)
-	y.near.t.Write(y.responseHead.B[:end])
+	y.serverEnd.t.SetTimeout(0)
+	y.clientEnd.t.Write(y.responseHead.B[:end])
 	if len(y.cookie) > 0 {
-		y.near.t.Write(y.cookie)
+		y.clientEnd.t.Write(y.cookie)
 	}
-	y.near.t.Write(y.responseHead.B[end : end+2])
+	y.clientEnd.t.Write(y.responseHead.B[end : end+2])
 	if y.source == nil {
 		y.frames.state, y.clientFrames = passOpen, new(wsproto.Cursor)
 		y.offerMove()
@@ -180,7 +180,7 @@ func (y *relay) begin(end int) {
 	if early := y.sent[y.headLen:]; len(early) > 0 && !y.discardsInput {
 		y.fromClient(early)
 	}
-	y.near.t.Resume()
+	y.clientEnd.t.Resume()
 	y.releaseHandshake()
 }
 
@@ -204,40 +204,40 @@ func (y *relay) splice(discardsInput bool) {
 	if discardsInput {
 		y.frames.signals = nil
 	}
-	y.join(&y.Entry, y.near.t, y.far.t, true)
+	y.join(&y.Entry, y.clientEnd.t, y.serverEnd.t, true)
 }
 
 // forwardRefusal forwards the member's error response. Further input from the client is discarded, so that no pipelined
 // request can bypass our admission rules.
 func (y *relay) forwardRefusal(end int) {
 	y.splice(true)
-	y.far.t.SetTimeout(y.w.options.HeadTimeout)
-	y.near.t.Write(y.responseHead.B[:end])
-	y.near.t.Write(y.cookie[:y.refusalCookieLen])
-	y.near.t.Write(y.responseHead.B[end:])
-	y.near.t.Resume()
+	y.serverEnd.t.SetTimeout(y.w.options.HeadTimeout)
+	y.clientEnd.t.Write(y.responseHead.B[:end])
+	y.clientEnd.t.Write(y.cookie[:y.refusalCookieLen])
+	y.clientEnd.t.Write(y.responseHead.B[end:])
+	y.clientEnd.t.Resume()
 	y.releaseHandshake()
 }
 
 // awaitsMember reports whether the client is still waiting for the response of the cluster member to which it is
 // proxied.
 func (y *relay) awaitsMember() bool {
-	return !y.open && y.State == session.StateOpen && y.near.t != nil
+	return !y.open && y.State == session.StateOpen && y.clientEnd.t != nil
 }
 
 // mayRetry reports whether the client's request may be retried at another cluster member.
 func (y *relay) mayRetry() bool {
-	return y.awaitsMember() && !y.isReturn && len(y.tried) < maxTries
+	return y.awaitsMember() && !y.isResume && len(y.tried) < maxRelayAttempts
 }
 
 // retry returns the client's connection to the HTTP server, which serves the request again and avoids the cluster
 // members that have already failed.
 func (y *relay) retry() {
-	client := y.near.t
+	client := y.clientEnd.t
 	c, a := y.handBack()
 	a.tried, a.charged = y.tried, y.charged
-	a.returns.ownerRefused = y.isReturn && y.far.t == nil
-	a.returns.streamLost = y.isReturn && resume.SaysLost(y.responseHead.B)
+	a.resumeAttempts.ownerRefused = y.isResume && y.serverEnd.t == nil
+	a.resumeAttempts.streamLost = y.isResume && resume.SaysLost(y.responseHead.B)
 	client.Resume()
 	c.Data(y.sent)
 	y.releaseHandshake()
@@ -259,8 +259,8 @@ func (y *relay) giveUp() {
 // handBack returns the client's connection to the HTTP server; see [Worker.reopen].
 func (y *relay) handBack() (reopenedConn, *admission) {
 	y.ReleaseLimits()
-	client, pending := y.near.t, y.pending
-	y.near.t, y.pending = nil, nil
+	client, pending := y.clientEnd.t, y.pending
+	y.clientEnd.t, y.pending = nil, nil
 	return y.w.reopen(client, y.port, y.requestID, pending)
 }
 

@@ -15,9 +15,9 @@ import (
 // connections do not count as clients: a member that is draining or full still accepts them, because its existing
 // clients depend on them.
 type TunnelAcceptor interface {
-	// Meet accepts t as a reverse tunnel and returns the handler for its events, or nil to close it. At a WebSocket route,
+	// AcceptTunnel accepts t as a reverse tunnel and returns the handler for its events, or nil to close it. At a WebSocket route,
 	// the handshake is already complete.
-	Meet(t session.Transport) session.Handler
+	AcceptTunnel(t session.Transport) session.Handler
 	// Subprotocol returns the subprotocol to select when the peer offers it.
 	Subprotocol() string
 }
@@ -47,7 +47,7 @@ func (z rendezvous) accept(c upgrader, req *request) outcome {
 	w.Out = a.Append(w.Out[:0], r)
 	c.served(&w.res.delivery, 101, 0, true)
 	t.Write(w.Out)
-	h := z.acceptor.Meet(t)
+	h := z.acceptor.AcceptTunnel(t)
 	if h == nil {
 		c.end()
 		return ended

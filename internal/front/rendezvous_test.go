@@ -18,7 +18,7 @@ type meetingPlace struct {
 func (m *meetingPlace) Subprotocol() string { return "socks/5+" }
 func (m *meetingPlace) Data(p []byte)       { m.heard = append(m.heard, p...) }
 
-func (m *meetingPlace) Meet(session.Transport) session.Handler {
+func (m *meetingPlace) AcceptTunnel(session.Transport) session.Handler {
 	if m.met++; m.refuses {
 		return nil
 	}
@@ -28,7 +28,7 @@ func (m *meetingPlace) Meet(session.Transport) session.Handler {
 func meetingRoute() (*Route, *meetingPlace) {
 	route, _ := echoRoute()
 	m := new(meetingPlace)
-	route.Service, route.Meeting, route.NoExtended, route.NoEmulated = nil, m, true, true
+	route.Service, route.Rendezvous, route.NoExtended, route.NoEmulated = nil, m, true, true
 	return route, m
 }
 

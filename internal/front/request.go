@@ -67,7 +67,7 @@ const (
 	formInner                 // KAAZING's extended handshake, sent inside the WebSocket.
 	formEmulated              // A request of a WebSocket that is emulated over HTTP.
 	formEvents                // A request for an event stream.
-	formSite                  // Any request, including an upgrade, for an HTTP handler such as the proxy.
+	formHandler               // Any request, including an upgrade, for an HTTP handler such as the proxy.
 	formPlain                 // Other plain HTTP: at a balancer, or for the cookie helper or the access policy file.
 	formStream                // A TCP connection or a UDP peer, which sends no HTTP request.
 	numForms
@@ -78,16 +78,16 @@ const (
 type purpose uint8
 
 const (
-	forSession    purpose = 1 << iota // The request opens a WebSocket, event stream, upgrade, relay or raw stream.
-	forResponse                       // The request asks for a single HTTP response.
-	forBalancer                       // The request asks a balancer to choose a member.
-	forTunnel                         // The request opens a reverse tunnel from another gateway.
-	forResumption                     // The request reconnects to an event stream of package emulation.
-	forReturn                         // The request resumes a session of package resume.
-	forAck                            // The request acknowledges data. The session's secret replaces a login.
-	forMessages                       // The request carries messages of an existing session, or uses the cookie helper.
+	forSession        purpose = 1 << iota // The request opens a WebSocket, event stream, upgrade, relay or raw stream.
+	forResponse                           // The request asks for a single HTTP response.
+	forBalancer                           // The request asks a balancer to choose a member.
+	forTunnel                             // The request opens a reverse tunnel from another gateway.
+	forEventReconnect                     // The request reconnects to an event stream of package emulation.
+	forResume                             // The request resumes a session of package resume.
+	forAck                                // The request acknowledges data. The session's secret replaces a login.
+	forMessages                           // The request carries messages of an existing session, or uses the cookie helper.
 
-	anyPurpose = forSession | forResponse | forBalancer | forTunnel | forResumption | forReturn | forAck | forMessages
+	anyPurpose = forSession | forResponse | forBalancer | forTunnel | forEventReconnect | forResume | forAck | forMessages
 )
 
 // begin fills in the worker's request from the head that has just been parsed from raw[:headLen], and resolves it.
@@ -104,7 +104,7 @@ func (x *exchange) begin(head *http1.Request, raw []byte, headLen int) *request 
 	} else {
 		t.Resolve(head, x.port.Routes.Load(), req)
 	}
-	req.upgrade, req.via, req.legacy = t.IsHandshake && head.Minor > 0, t.Via, t.Params.Legacy && t.Place != resolve.PlaceSite
+	req.upgrade, req.via, req.legacy = t.IsHandshake && head.Minor > 0, t.Via, t.Params.Legacy && t.Endpoint != resolve.EndpointHandler
 	req.setTarget(t)
 	return req
 }
@@ -122,7 +122,7 @@ func (req *request) setSessionPurpose() {
 	switch {
 	case req.route.Balancer != nil:
 		req.purpose = forBalancer
-	case req.route.Meeting != nil:
+	case req.route.Rendezvous != nil:
 		req.purpose = forTunnel
 	default:
 		req.purpose = forSession
@@ -201,12 +201,12 @@ func (req *request) Proxied(route *Route) (host, scheme []byte) {
 func (req *request) IsTrusted() bool { return req.Client.Peer().Trusted }
 
 // IsRelayed reports whether the request is verified to have been proxied by another cluster member.
-func (req *request) IsRelayed() bool { return req.Client.Peer().NamedBy == transport.Member }
+func (req *request) IsRelayed() bool { return req.Client.Peer().Source == transport.Member }
 
 // WantsResumableSession reports whether the WebSocket handshake asks to start or resume a session that survives reconnects.
 func (req *request) WantsResumableSession() bool {
 	intent := resume.ParseHandshake(req.Head).Intent
-	return intent == resume.BeginSocket || intent.IsReturn()
+	return intent == resume.BeginSocket || intent.IsResume()
 }
 
 // maxPooledTarget is the largest buffer for host and path, in bytes, that a pooled request object retains.
@@ -221,7 +221,7 @@ func TargetOf(c session.Session) (session.Target, resolve.Kind) {
 		target, kind = c.Target(), resolve.KindHTTP
 	case *emulation.EventStream:
 		kind = resolve.KindHTTP
-	case *visit:
+	case *requestContext:
 		if len(c.target) > 0 { // It is empty for a request that was restored after a binary upgrade.
 			target = session.Target(c.target)
 		}
@@ -234,9 +234,9 @@ func TargetOf(c session.Session) (session.Target, resolve.Kind) {
 
 // TakeTarget returns the request's encoded host and path, and drops v's own copy. A resumable stream stores them,
 // because it outlives the request.
-func (v *visit) TakeTarget() session.Target {
-	t := session.Target(v.target)
-	v.target = nil
+func (rc *requestContext) TakeTarget() session.Target {
+	t := session.Target(rc.target)
+	rc.target = nil
 	return t
 }
 

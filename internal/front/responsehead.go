@@ -12,85 +12,85 @@ import (
 type framing uint8
 
 const (
-	framedBySite framing = iota // The handler has set a Content-Length, or writes chunks itself.
-	framedByUs                  // Write adds the chunked encoding.
-	unframed                    // The body ends when the connection closes.
-	bodiless                    // The response has no body, and writes are discarded.
+	framedByHandler framing = iota // The handler has set a Content-Length, or writes chunks itself.
+	framedByChunks                 // Write adds the chunked encoding.
+	unframed                       // The body ends when the connection closes.
+	bodiless                       // The response has no body, and writes are discarded.
 )
 
-// Inform implements [httpsite.Visit]. It sends a 1xx response, except to HTTP/1.0 clients, which do not understand
+// Inform implements [httpsite.RequestContext]. It sends a 1xx response, except to HTTP/1.0 clients, which do not understand
 // them.
-func (v *visit) Inform(status int, reason []byte, fields []http1.Field) {
-	if v.http10 {
+func (rc *requestContext) Inform(status int, reason []byte, fields []http1.Field) {
+	if rc.http10 {
 		return
 	}
-	v.w.Out = appendHead(v.w.Out[:0], status, reason, fields)
-	v.x.t.Send(append(v.w.Out, '\r', '\n'))
-	v.restartHalfCloseTimer()
+	rc.w.Out = appendHead(rc.w.Out[:0], status, reason, fields)
+	rc.x.t.Send(append(rc.w.Out, '\r', '\n'))
+	rc.restartHalfCloseTimer()
 }
 
 // Respond sends the status line and headers of a backend's response to the client. isUnframed means that the body has
 // neither a length nor chunks, and ends when the connection closes.
-func (v *visit) Respond(status int, reason []byte, fields []http1.Field, isUnframed bool) {
-	if v.addsLastEventID {
+func (rc *requestContext) Respond(status int, reason []byte, fields []http1.Field, isUnframed bool) {
+	if rc.addsLastEventID {
 		fields = append(fields, allowsLastEventID)
 	}
-	if v.route.Resumption != nil && v.respondResumable(status, reason, fields) {
+	if rc.route.Resumption != nil && rc.respondResumable(status, reason, fields) {
 		return
 	}
-	v.inner.noteResponse(status, fields)
-	fields = v.beginBody(status, fields)
-	v.writeHead(status, reason, fields, isUnframed && v.encoding == nil)
+	rc.inner.noteResponse(status, fields)
+	fields = rc.beginBody(status, fields)
+	rc.writeHead(status, reason, fields, isUnframed && rc.encoding == nil)
 }
 
 // RespondUnsized sends the status line and headers for a body of unknown length. Write then adds the chunked encoding,
 // except for HTTP/1.0 clients.
-func (v *visit) RespondUnsized(status int, reason []byte, fields []http1.Field) {
-	fields = v.beginBody(status, v.route.Responses.addMissing(fields))
-	if v.encoding == nil && !v.http10 {
-		fields, v.framing = append(fields, chunkedEncoding), framedByUs
+func (rc *requestContext) RespondUnsized(status int, reason []byte, fields []http1.Field) {
+	fields = rc.beginBody(status, rc.route.Responses.addMissing(fields))
+	if rc.encoding == nil && !rc.http10 {
+		fields, rc.framing = append(fields, chunkedEncoding), framedByChunks
 	}
-	v.writeHead(status, reason, fields, v.framing != framedByUs)
+	rc.writeHead(status, reason, fields, rc.framing != framedByChunks)
 }
 
 // beginBody sets up the login expiry and the compression of a response body, and returns the headers to send to the
 // client.
-func (v *visit) beginBody(status int, fields []http1.Field) []http1.Field {
+func (rc *requestContext) beginBody(status int, fields []http1.Field) []http1.Field {
 	_, sized := http1.Find(fields, "Content-Length")
-	v.limitStream(sized)
-	if v.offer.Enabled {
-		return v.compressResponse(status, fields)
+	rc.limitStream(sized)
+	if rc.offer.Enabled {
+		return rc.compressResponse(status, fields)
 	}
 	return fields
 }
 
-func (v *visit) writeHead(status int, reason []byte, fields []http1.Field, isUnframed bool) {
-	abandonsBody := v.x.bodyUnread && !v.duplex
-	v.close = isUnframed || v.isLast() || abandonsBody
-	v.setUnframed(isUnframed)
-	status, reason, fields = v.applyCORS(status, reason, fields)
-	v.countResponse(status)
-	fields = v.withRenewed(fields)
-	if s := streamOf(v.x); s == nil || v.encoding != nil || !s.WriteHead(status, fields) {
-		v.w.Out = append(appendHead(v.w.Out[:0], status, reason, fields), connectionLine(v, isUnframed)...)
-		v.w.Out = append(v.w.Out, '\r', '\n')
-		v.sendHead(v.w.Out)
+func (rc *requestContext) writeHead(status int, reason []byte, fields []http1.Field, isUnframed bool) {
+	abandonsBody := rc.x.bodyUnread && !rc.duplex
+	rc.close = isUnframed || rc.isLast() || abandonsBody
+	rc.setUnframed(isUnframed)
+	status, reason, fields = rc.applyCORS(status, reason, fields)
+	rc.countResponse(status)
+	fields = rc.withRenewed(fields)
+	if s := streamOf(rc.x); s == nil || rc.encoding != nil || !s.WriteHead(status, fields) {
+		rc.w.Out = append(appendHead(rc.w.Out[:0], status, reason, fields), connectionLine(rc, isUnframed)...)
+		rc.w.Out = append(rc.w.Out, '\r', '\n')
+		rc.sendHead(rc.w.Out)
 	}
-	v.restartHalfCloseTimer()
+	rc.restartHalfCloseTimer()
 }
 
 // connectionLine returns the header line that tells an HTTP/1 client whether the connection stays open after the
 // response, or "" if none is needed.
-func connectionLine(v *visit, isUnframed bool) string {
+func connectionLine(rc *requestContext, isUnframed bool) string {
 	switch {
-	case v.close && v.framing == framedByUs && v.route != nil && v.route.Resumption != nil,
-		v.close && !isUnframed && v.inner == innerConfirmed:
+	case rc.close && rc.framing == framedByChunks && rc.route != nil && rc.route.Resumption != nil,
+		rc.close && !isUnframed && rc.inner == innerConfirmed:
 		// After "Connection: close", Node's fetch mistakes a truncated chunked body for a complete one, and would not resume
 		// it.
 		return "Keep-Alive: timeout=0\r\n"
-	case v.close:
+	case rc.close:
 		return "Connection: close\r\n"
-	case v.http10:
+	case rc.http10:
 		return "Connection: keep-alive\r\n"
 	}
 	return ""
@@ -109,12 +109,12 @@ func appendHead(dst []byte, status int, reason []byte, fields []http1.Field) []b
 
 // countResponse records the status of the response whose head is being sent, and updates the status and latency
 // metrics.
-func (v *visit) countResponse(status int) {
-	v.status = status
-	v.x.endPending()
-	v.x.admission.releaseSubrequests() // Only a retry would need the authentication servers' responses, and it is too late for one.
-	v.Tally.CountStatus(status)
-	v.Tally.Answers.Observe(time.Since(v.x.since))
+func (rc *requestContext) countResponse(status int) {
+	rc.status = status
+	rc.x.endPending()
+	rc.x.admission.releaseSubrequests() // Only a retry would need the authentication servers' responses, and it is too late for one.
+	rc.Tally.CountStatus(status)
+	rc.Tally.Answers.Observe(time.Since(rc.x.requestStart))
 }
 
 // overrideFields merges own, the gateway's headers such as those for CORS, into a backend's headers. Where both have a

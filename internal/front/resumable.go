@@ -9,7 +9,7 @@ import (
 	"github.com/kzfast/kzfast/internal/resume"
 )
 
-// This file starts resumable sessions (see package resume). [returnAttempt] serves the requests that resume them.
+// This file starts resumable sessions (see package resume). [resumeAttempt] serves the requests that resume them.
 
 // mayResumeAt reports whether a request at route might resume a session. That is so at a balancer, if the route enables
 // resumption (kz:client.grace), or if resumable sessions from before a reload may still exist.
@@ -61,30 +61,30 @@ var allowsLastEventID = http1.Field{Name: []byte("Access-Control-Allow-Headers")
 
 // respondResumable turns the response into a [resume.Stream] if it qualifies, and reports whether it did. The stream
 // can then outlive v.
-func (v *visit) respondResumable(status int, reason []byte, fields []http1.Field) bool {
-	if v.terms.FollowsRedirect {
+func (rc *requestContext) respondResumable(status int, reason []byte, fields []http1.Field) bool {
+	if rc.terms.FollowsRedirect {
 		resume.HideRedirect(status, fields)
 	}
-	source := v.proxy()
+	source := rc.proxy()
 	candidate := resume.Candidate{
-		Status: status, Fields: fields, GetsIDs: v.terms.GetsIDs(), CountsBytes: v.countsBytes, DecodesGzip: v.terms.DecodesGzip, IsUploading: !v.bodyDone,
+		Status: status, Fields: fields, GetsIDs: rc.terms.GetsIDs(), CountsBytes: rc.countsBytes, DecodesGzip: rc.terms.DecodesGzip, IsUploading: !rc.bodyDone,
 	}
-	if source == nil || v.isHead || !candidate.Qualifies(v.route.Resumption.Stats) {
+	if source == nil || rc.isHead || !candidate.Qualifies(rc.route.Resumption.Stats) {
 		return false
 	}
 	fields = slices.DeleteFunc(fields, func(f http1.Field) bool {
 		return http1.IsOneOf(f.Name, "Content-Length", "Transfer-Encoding", "Trailer")
 	})
-	until := v.expiry.at
+	until := rc.expiry.at
 	if earliest := time.Now().Add(loginGrace); !until.IsZero() && until.Before(earliest) {
 		until = earliest
 	}
-	v.expiry.disarm()
-	v.expiry = accessDeadline{}
-	v.terms.Credentials = v.terms.Credentials.WithResponse(v.withRenewed(fields), &v.route.Resumption.Credentials)
-	v.visitor, fields = v.w.resumable.BeginStream(v, source, v.route.Resumption, v.countsBytes, fields, until)
-	v.RespondUnsized(status, reason, fields)
-	v.terms.Apply(v.visitor)
+	rc.expiry.disarm()
+	rc.expiry = accessDeadline{}
+	rc.terms.Credentials = rc.terms.Credentials.WithResponse(rc.withRenewed(fields), &rc.route.Resumption.Credentials)
+	rc.handler, fields = rc.w.resumable.BeginStream(rc, source, rc.route.Resumption, rc.countsBytes, fields, until)
+	rc.RespondUnsized(status, reason, fields)
+	rc.terms.Apply(rc.handler)
 	return true
 }
 

@@ -64,25 +64,25 @@ type Routes = resolve.Routes[*Route]
 // handler.
 type Route struct {
 	session.Route
-	Direct   string         // Direct is the URI to advertise if Accept has a wildcard address. If it is empty, Accept is advertised.
-	Balancer Balancer       // Balancer is set if the route is a balancer URI.
-	Meeting  TunnelAcceptor // Set if the route accepts reverse tunnels.
-	Site     httpsite.Site  // The route's HTTP handler, if it serves plain HTTP requests.
-	Admin    bool           // Admin marks the Command Center, whose requests are not listed as sessions.
+	Direct     string           // Direct is the URI to advertise if Accept has a wildcard address. If it is empty, Accept is advertised.
+	Balancer   Balancer         // Balancer is set if the route is a balancer URI.
+	Rendezvous TunnelAcceptor   // Set if the route accepts reverse tunnels.
+	Handler    httpsite.Handler // The route's HTTP handler, if it serves plain HTTP requests.
+	Admin      bool             // Admin marks the Command Center, whose requests are not listed as sessions.
 	// IsHTTPProxy marks an http.proxy. Its backend may get CORS preflights and unusual methods and paths (see
 	// [http1.Request].Odd).
 	IsHTTPProxy bool
-	// TakesOdd allows unusual methods and paths, for an HTTP handler that only redirects or ignores the path.
-	TakesOdd bool
+	// AllowsUnusual allows unusual methods and paths, for an HTTP handler that only redirects or ignores the path.
+	AllowsUnusual bool
 	// Redirects marks an http.redirect, whose responses say "Vary: Origin" even if it allows every origin.
 	Redirects bool
 	Events    bool                  // Events is set if clients reach Service by server-sent events.
 	Handshake session.HandshakeFunc // Handshake forwards a client's handshake to the backend. It is nil if the service cannot do that.
 	// Forwards (kz:connect.request) sends every handshake to Handshake, including those for paths below the route's.
-	Forwards  bool
-	Sticky    Stickiness
-	SecureURL string // SecureURL is the https URL of the same service, or empty if it has none.
-	Guard     Guard  // The authenticator of the route's realm, or nil if it has no realm.
+	Forwards      bool
+	Sticky        Stickiness
+	SecureURL     string        // SecureURL is the https URL of the same service, or empty if it has none.
+	Authenticator Authenticator // The authenticator of the route's realm, or nil if it has no realm.
 	// ForwardAuth is nil unless an authentication server authorizes each request.
 	ForwardAuth *ForwardAuth
 	// These fields are copied to [resolve.MatchCriteria], where they are documented.
@@ -113,10 +113,10 @@ type Route struct {
 	// requests. This package applies them to other routes' requests whose URL could match this route. See owners.go.
 	Request headers.Rules
 	// Response edits the headers of handshake responses, including a backend's refusals. It may be nil.
-	Response     *headers.Edit
-	SiteResponse *headers.Edit // Edits the headers of responses that the HTTP handler generates. It may be nil.
-	Responses    *OwnResponses // Responses overrides [Options].Responses if it is not nil.
-	Compression  bool          // Compression enables permessage-deflate.
+	Response        *headers.Edit
+	HandlerResponse *headers.Edit // Edits the headers of responses that the HTTP handler generates. It may be nil.
+	Responses       *OwnResponses // Responses overrides [Options].Responses if it is not nil.
+	Compression     bool          // Compression enables permessage-deflate.
 	// BackendCompression enables permessage-deflate only if the backend agrees to it. It requires Forwards.
 	BackendCompression bool
 	Compresses         bool // Compresses (kz:compression) enables gzip and zstd for the HTTP handler's responses.
@@ -132,12 +132,12 @@ type Route struct {
 
 // MatchCriteria returns the properties of r that determine which requests it matches.
 func (r *Route) MatchCriteria() resolve.MatchCriteria {
-	app, _ := r.Site.(interface{ HasFallback() bool }) // The client-side routes of a single-page app may contain escaped slashes.
+	app, _ := r.Handler.(interface{ HasFallback() bool }) // The client-side routes of a single-page app may contain escaped slashes.
 	return resolve.MatchCriteria{
 		Path: r.Path, Origins: r.Origins, Ownership: r.Ownership, Subpaths: r.Subpaths, ServesRoot: r.ServesRoot, Mount: r.Mount,
-		IsSite: r.Site != nil, IsBalancer: r.Balancer != nil, IsEvents: r.Events, IsWebSocket: strings.HasPrefix(r.Accept, "ws"),
+		HasHandler: r.Handler != nil, IsBalancer: r.Balancer != nil, IsEvents: r.Events, IsWebSocket: strings.HasPrefix(r.Accept, "ws"),
 		IsAdmin: r.Admin, IsWithdrawn: r.Unbound.Load(), IsHTTPProxy: r.IsHTTPProxy, Forwards: r.Forwards, ForwardsDots: r.ForwardsDots,
-		TakesOdd: r.TakesOdd, TakesOddReads: app != nil && app.HasFallback(), OnlyResumable: r.OnlyResumable,
+		AllowsUnusual: r.AllowsUnusual, AllowsUnusualReads: app != nil && app.HasFallback(), OnlyResumable: r.OnlyResumable,
 		HasWildcard: r.HasWildcard, NoEmulated: r.NoEmulated, NoConventions: r.NoConventions,
 	}
 }

@@ -51,15 +51,15 @@ func init() {
 	}
 	set(ruleCertificate, checkCertificate, anyPurpose)
 	set(ruleNetwork, checkNetwork, anyPurpose)
-	set(ruleRate, checkRate, newClients|forTunnel|forReturn)
+	set(ruleRate, checkRate, newClients|forTunnel|forResume)
 	set(rulePath, checkPath, anyPurpose)
 	set(ruleAvailable, checkAvailable, newClients)
 	set(ruleOwners, checkOwners, anyPurpose)
 	set(ruleOrigin, checkOrigin, anyPurpose&^forTunnel) // For reverse tunnels, checkProtocol rejects web pages.
 	set(ruleBody, checkBody, forSession|forResponse)
-	set(ruleForwardAuth, checkForwardAuth, newClients|forResumption|forReturn)
-	set(ruleLogin, checkLogin, newClients|forResumption|forReturn)
-	set(ruleProtocol, checkProtocol, forSession|forBalancer|forTunnel|forReturn)
+	set(ruleForwardAuth, checkForwardAuth, newClients|forEventReconnect|forResume)
+	set(ruleLogin, checkLogin, newClients|forEventReconnect|forResume)
+	set(ruleProtocol, checkProtocol, forSession|forBalancer|forTunnel|forResume)
 	// Balancers keep redirecting while their member is draining or full, and reverse tunnels are accepted because existing
 	// clients depend on them. A drain also serves plain requests, because a load balancer in front may still send some.
 	set(ruleDrain, checkDrain, forSession)
@@ -73,7 +73,7 @@ func init() {
 var checkedFirst = [numForms][]rule{
 	formEmulated: {ruleCertificate, ruleOwners, ruleOrigin, ruleAvailable},
 	formEvents:   {ruleCertificate, ruleOwners, ruleOrigin, rulePath, ruleNetwork, ruleRate, ruleForwardAuth, ruleLogin},
-	formSite:     {ruleCertificate, ruleAvailable, ruleDrain, rulePath, ruleOwners, ruleOrigin},
+	formHandler:  {ruleCertificate, ruleAvailable, ruleDrain, rulePath, ruleOwners, ruleOrigin},
 	formPlain:    {ruleCertificate, ruleAvailable, ruleOrigin},
 	formStream:   {ruleAvailable, ruleDrain, ruleMemory, ruleLogin},
 }
@@ -156,7 +156,7 @@ func checkAvailable(w *Worker, req *request) verdict {
 		if v := checkOrigin(w, req); v != admitted { // The EventSource needs CORS headers to read the response.
 			return v
 		}
-	case req.form == formSite, req.form == formPlain:
+	case req.form == formHandler, req.form == formPlain:
 		return req.refuse(Refusal{Reason: NothingBound})
 	case req.form == formEmulated, req.form == formEvents:
 		return req.refuseQuietly(&http1.StatusError{Status: http.StatusNotFound})
@@ -174,7 +174,7 @@ func checkOrigin(w *Worker, req *request) verdict {
 		return checkOuterOrigin(req)
 	}
 	head, route, t := req.Head, req.route, req.target
-	if req.form == formSite { // Only plain HTTP responses can be cached, so only they need "Vary: Origin".
+	if req.form == formHandler { // Only plain HTTP responses can be cached, so only they need "Vary: Origin".
 		req.varies = req.varies || !route.Origins.Open || route.Redirects
 	}
 	if t.Origin == nil && t.XOrigin == nil && t.OriginParam == nil {
@@ -191,7 +191,7 @@ func checkOrigin(w *Worker, req *request) verdict {
 	})
 	if d.Verdict == origin.Refuse && req.isOwnPage(d.IsListed()) {
 		d.Verdict = origin.Allow
-		if req.form == formSite && !d.IsListed() {
+		if req.form == formHandler && !d.IsListed() {
 			// No reload can disallow the service's own origin, so it need not be stored.
 			d.Page = nil
 		}
@@ -231,7 +231,7 @@ var ErrBodyTooLarge = &http1.StatusError{Status: http.StatusRequestEntityTooLarg
 // checkBody refuses a request whose Content-Length exceeds kz:request.body.max. A chunked body is checked later, as it
 // arrives.
 func checkBody(_ *Worker, req *request) verdict {
-	if req.form == formSite && exceeds(req.Head.ContentLength, req.route.MaxBody) {
+	if req.form == formHandler && exceeds(req.Head.ContentLength, req.route.MaxBody) {
 		return req.reject(BadRequest, ErrBodyTooLarge)
 	}
 	return admitted
@@ -243,7 +243,7 @@ func exceeds(size, limit int64) bool { return limit > 0 && size > limit }
 // inner request, which carries them.
 func checkLogin(w *Worker, req *request) verdict {
 	route, a := req.route, req.admission
-	if route.Guard == nil {
+	if route.Authenticator == nil {
 		return admitted
 	}
 	if req.form == formOuter && !req.atOwner {
@@ -256,7 +256,7 @@ func checkLogin(w *Worker, req *request) verdict {
 		if req.waiter != nil {
 			later = req.waiter.onLogin(route)
 		}
-		l, now := w.askGuard(req, credentials, later)
+		l, now := w.authenticate(req, credentials, later)
 		if !now {
 			return pending
 		}
@@ -264,10 +264,10 @@ func checkLogin(w *Worker, req *request) verdict {
 	}
 	l := &a.logins[i].Login
 	if l.Status != 0 {
-		challenge, answerable := req.challengeOf(l)
+		challenge, canChallenge := req.challengeOf(l)
 		// A 401 to a request without credentials is the normal start of a login, so it is not reported.
 		return req.refuse(Refusal{
-			Reason: l.Reason(), Status: l.Status, Denial: l.Denial, challenge: challenge, answerable: answerable, quiet: answerable && credentials == nil,
+			Reason: l.Reason(), Status: l.Status, Denial: l.Denial, challenge: challenge, answerable: canChallenge, quiet: canChallenge && credentials == nil,
 		})
 	}
 	req.logIn(l)
@@ -329,8 +329,8 @@ func checkConnections(w *Worker, req *request) verdict {
 		req.inner.ws.ReleaseLimits() // Give up the outer handshake's slot, which was reserved without a user.
 	}
 	claim, client := &req.admission.claim, req.Client.RemoteAddr().Addr()
-	kept := claim.Take() // A request that has waited keeps the slot that it already has.
-	defer kept.Release()
+	previous := claim.Take() // A request that has waited keeps the slot that it already has.
+	defer previous.Release()
 	displaced := false
 	for i := range 1 + len(req.owners) {
 		route := req.route
@@ -338,20 +338,20 @@ func checkConnections(w *Worker, req *request) verdict {
 			route = req.owners[i-1]
 		}
 		limits := w.limitsOf(route)
-		if !kept.IsZero() {
+		if !previous.IsZero() {
 			claim.Join(limits.Recount(clientlimit.Claim{}, client, req.Principal))
 			continue
 		}
-		place, exceeded := limits.Reserve(client, req.Principal)
+		slot, exceeded := limits.Reserve(client, req.Principal)
 		if exceeded != clientlimit.None {
 			displaced = w.resumable.Registry().Displace(limits.FullKeys(client, req.Principal)...)
 			if !displaced {
 				req.route = route
 				return req.refuse(Refusal{Reason: AtClientLimit, Option: exceeded})
 			}
-			place = limits.Recount(place, client, req.Principal)
+			slot = limits.Recount(slot, client, req.Principal)
 		}
-		claim.Join(place)
+		claim.Join(slot)
 	}
 	if !displaced {
 		w.makeRoom(req)

@@ -38,7 +38,7 @@ type Signals struct {
 // signalsOf returns the control messages that a handshake asks for, or nil if it asks for none.
 func signalsOf(head *http1.Request) *Signals {
 	directed, _ := head.QueryParam(".kl")
-	greets, heartbeat, mover := string(directed) == "Y", websocket.Heartbeat(head), session.Mover(head)
+	greets, heartbeat, mover := string(directed) == "Y", websocket.Heartbeat(head), session.MoveToken(head)
 	progress := websocket.WantsProgress(head)
 	if !greets && heartbeat == nil && mover == "" && !progress {
 		return nil
@@ -166,14 +166,14 @@ func (b *bridge) sendFrame(op wsproto.Opcode, payload []byte) bool {
 		return false
 	}
 	f.signals.Owed = wsproto.AppendFrame(f.signals.Owed, op, payload)
-	f.sendOwed(b.conn)
+	f.sendPending(b.conn)
 	return true
 }
 
-// sendOwed sends the gateway's own queued frames to the client, if the server's stream is at a point where they can be
+// sendPending sends the gateway's own queued frames to the client, if the server's stream is at a point where they can be
 // inserted.
-func (f *passthrough) sendOwed(t session.Transport) {
-	if f.pingOwed {
+func (f *passthrough) sendPending(t session.Transport) {
+	if f.pingPending {
 		f.ping(t)
 	}
 	if s := f.signals; len(s.Owed) > 0 && f.cursor.AtBoundary() && !s.InMessage && !f.cursor.SawClose() {
@@ -198,10 +198,10 @@ func (f *passthrough) forwardMessages(t session.Transport, p []byte) {
 			s.InMessage = p[n]&finBit == 0
 		}
 		n += f.cursor.SkipFrame(p[n:])
-		if len(s.Owed) > 0 || f.pingOwed {
+		if len(s.Owed) > 0 || f.pingPending {
 			t.Write(p[:n])
 			p, n = p[n:], 0
-			f.sendOwed(t)
+			f.sendPending(t)
 		}
 	}
 	if len(p) > 0 {
@@ -242,7 +242,7 @@ func (b *bridge) reportUpload(n int) {
 	isDue := websocket.IsUploadReportDue(s.lastRead, now, n, b.clientFrames != nil && !b.clientFrames.AtBoundary())
 	s.lastRead = now
 	switch {
-	case !isDue || len(s.Owed) > 0 || b.conn.Over():
+	case !isDue || len(s.Owed) > 0 || b.conn.Congested():
 	case s.Heartbeat != nil:
 		b.sendText(s.Heartbeat)
 	default:

@@ -128,7 +128,7 @@ func TestSignalsYieldToTheServer(t *testing.T) {
 func TestRelayAsksItsClientToMove(t *testing.T) {
 	for line, want := range map[string]string{"Date: today": "\x81\x08\uf0ffMk3v9", "Kz-Session: k3v9": ""} {
 		w, l := newTestWorker()
-		route, _ := balancerRoute(Answer{Action: ActionRelay, Authority: "localhost:8001", Path: "/echo"})
+		route, _ := balancerRoute(Decision{Action: ActionRelay, Authority: "localhost:8001", Path: "/echo"})
 		c := connect(w, route)
 		c.data([]byte(strings.Replace(upgradeHead, "/echo", "/echo?.kh=k3v9&.kmove=k3v9", 1)))
 		response := strings.TrimSuffix(upgradeAnswer, "\r\n") + line + "\r\n\r\n"

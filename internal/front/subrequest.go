@@ -22,7 +22,7 @@ type subrequest struct {
 	state   subrequestState
 	retries uint8
 	mark    reuse.Mark
-	visitor httpsite.Visitor // The proxy's request handler for the subrequest, or nil if it is not in flight.
+	handler httpsite.RequestHandler // The proxy's request handler for the subrequest, or nil if it is not in flight.
 	// companion is a connection that has carried the client's Kerberos or NTLM login, or nil.
 	companion httpsite.Companion
 
@@ -50,7 +50,7 @@ const (
 	subrequestUnsent  subrequestState = iota // The next call of checkForwardAuth sends the subrequest.
 	subrequestSending                        // The call that sends the subrequest has not returned yet.
 	subrequestWaiting
-	subrequestAnswered
+	subrequestResponded
 	subrequestFailed
 )
 
@@ -85,7 +85,7 @@ func (x *exchange) subrequestTo(auth *ForwardAuth, about subject) *subrequest {
 
 // send sends the authentication server a GET request that describes req.
 func (s *subrequest) send(auth *ForwardAuth, req *request) {
-	p, about := &s.x.w.asking, req.describeTo(s.x)
+	p, about := &s.x.w.authRequest, req.describeTo(s.x)
 	about.Identity = auth.Identity
 	if s.otherHost != "" {
 		about.Host = []byte(s.otherHost)
@@ -99,13 +99,13 @@ func (s *subrequest) send(auth *ForwardAuth, req *request) {
 	p.request = session.Request{Client: req.Client, Head: &p.head, Method: methodGet, Fields: fields}
 
 	s.auth, s.state = auth, subrequestSending
-	visitor := s.x.w.askAuthServer(req.route, s)
+	handler := s.x.w.askAuthServer(req.route, s)
 	switch {
-	case visitor == nil:
+	case handler == nil:
 		s.state = subrequestFailed
 	case s.state == subrequestSending:
-		s.visitor = visitor
-		visitor.Content(nil, true)
+		s.handler = handler
+		handler.Body(nil, true)
 	}
 	if s.state == subrequestSending {
 		s.state = subrequestWaiting
@@ -118,20 +118,20 @@ var methodGet = []byte("GET")
 // afterwards, because it may have been recycled.
 func (s *subrequest) finish(state subrequestState) {
 	waits := s.state == subrequestWaiting && s.x.state == stateAwaitingLogin
-	s.state, s.visitor = state, nil
+	s.state, s.handler = state, nil
 	if waits {
 		s.x.resume()
 	}
 }
 
-func (s *subrequest) admits() bool { return s.state == subrequestAnswered && s.status/100 == 2 }
+func (s *subrequest) admits() bool { return s.state == subrequestResponded && s.status/100 == 2 }
 
 // cancel aborts the request to the authentication server, if it is in flight.
 func (s *subrequest) cancel() {
-	if v := s.visitor; v != nil {
-		s.visitor = nil
+	if v := s.handler; v != nil {
+		s.handler = nil
 		v.Abandoned(nil)
-		v.Left()
+		v.Disconnected()
 	}
 }
 
@@ -159,7 +159,7 @@ func (s *subrequest) Respond(status int, _ []byte, fields []http1.Field, _ bool)
 	s.status, s.fields, s.text, s.body, s.isTruncated = status, s.fields[:0], s.text[:0], nil, false
 	if status/100 != 2 {
 		for _, f := range fields {
-			s.keep(f)
+			s.storeHeader(f)
 		}
 		return
 	}
@@ -167,7 +167,7 @@ func (s *subrequest) Respond(status int, _ []byte, fields []http1.Field, _ bool)
 		if http1.EqualFold(f.Name, "Set-Cookie") {
 			s.cookies = append(s.cookies, http1.Field{Name: nameSetCookie, Value: bytes.Clone(f.Value)})
 		} else if http1.IsOneOf(f.Name, s.auth.Headers...) {
-			s.keep(f)
+			s.storeHeader(f)
 		}
 	}
 	var user []byte
@@ -181,7 +181,7 @@ func (s *subrequest) Respond(status int, _ []byte, fields []http1.Field, _ bool)
 
 var nameSetCookie = []byte("Set-Cookie")
 
-func (s *subrequest) keep(f http1.Field) {
+func (s *subrequest) storeHeader(f http1.Field) {
 	start, middle := len(s.text), len(s.text)+len(f.Name)
 	s.text = append(append(s.text, f.Name...), f.Value...)
 	s.fields = append(s.fields, http1.Field{Name: s.text[start:middle:middle], Value: s.text[middle:len(s.text):len(s.text)]})
@@ -200,7 +200,7 @@ func (s *subrequest) Write(p []byte) {
 }
 
 // End marks the authentication server's response as complete, and resumes the client's request.
-func (s *subrequest) End() { s.finish(subrequestAnswered) }
+func (s *subrequest) End() { s.finish(subrequestResponded) }
 
 // Cut marks the authentication server's response as missing or truncated, so that the client is refused.
 func (s *subrequest) Cut() { s.finish(subrequestFailed) }
@@ -229,7 +229,7 @@ func (s *subrequest) Attach(c httpsite.Companion) {
 func (s *subrequest) Attached() httpsite.Companion { return s.companion }
 
 // Request returns the request for the authentication server. It is valid only during ForwardAuth.Send.
-func (s *subrequest) Request() *session.Request { return &s.x.w.asking.request }
+func (s *subrequest) Request() *session.Request { return &s.x.w.authRequest.request }
 
 // Worker returns the worker of the client's event loop.
 func (s *subrequest) Worker() *session.Worker { return s.x.w.Worker }
@@ -246,11 +246,11 @@ func (s *subrequest) LocalAddr() netip.AddrPort { return s.x.localAddr() }
 // IsRetry reports whether an earlier attempt to ask the authentication server has failed.
 func (s *subrequest) IsRetry() bool { return s.retries > 0 }
 
-// SetVisitor replaces the handler that is notified if the subrequest is canceled.
-func (s *subrequest) SetVisitor(v httpsite.Visitor) { s.visitor = v }
+// SetRequestHandler replaces the handler that is notified if the subrequest is canceled.
+func (s *subrequest) SetRequestHandler(v httpsite.RequestHandler) { s.handler = v }
 
 // askAuthServer sends s to the authentication server. In a dry run, the [DryRun] supplies the response.
-func (w *Worker) askAuthServer(route *Route, s *subrequest) httpsite.Visitor {
+func (w *Worker) askAuthServer(route *Route, s *subrequest) httpsite.RequestHandler {
 	if w.dry == nil {
 		return s.auth.Send(s)
 	}
@@ -258,5 +258,5 @@ func (w *Worker) askAuthServer(route *Route, s *subrequest) httpsite.Visitor {
 		s.Respond(status, nil, fields, false)
 		s.End()
 	}
-	return httpsite.NoVisitor{}
+	return httpsite.NopRequestHandler{}
 }

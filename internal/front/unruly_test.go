@@ -87,7 +87,7 @@ func (u *unruly) act() {
 			ch.SendFrame(&wsproto.Frame{Op: wsproto.OpText, Len: 3, Data: []byte("abc")})
 			ch.SendFrame(&wsproto.Frame{Op: wsproto.OpContinuation, Fin: true, Len: 3, Data: []byte("abc")})
 		case 13:
-			if ch.Over() {
+			if ch.Congested() {
 				ch.SetHighWater(u.r.IntN(2) * 1000)
 			}
 		case 0, 1, 2:

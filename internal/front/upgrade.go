@@ -13,13 +13,13 @@ import (
 )
 
 // upgrade serves a WebSocket handshake at a WebSocket service, a balancer or a reverse tunnel endpoint. Handshakes at
-// an HTTP proxy go to serveSite instead.
+// an HTTP proxy go to serveHTTP instead.
 func (x *exchange) upgrade(req *request) outcome {
 	route, head := req.route, req.Head
 	req.form, req.carrier = formHandshake, session.WebSockets
-	if x.w.mayResumeAt(route) && route.Meeting == nil {
+	if x.w.mayResumeAt(route) && route.Rendezvous == nil {
 		req.resume = resume.ParseHandshake(head)
-		if then, ok := x.serveReturn(req); ok {
+		if then, ok := x.serveResume(req); ok {
 			return then
 		}
 	}
@@ -35,7 +35,7 @@ func (x *exchange) upgrade(req *request) outcome {
 	}
 	switch {
 	case req.purpose == forTunnel:
-		return rendezvous{x.w, route.Meeting}.accept(x, req)
+		return rendezvous{x.w, route.Rendezvous}.accept(x, req)
 	case req.purpose == forBalancer:
 		return x.balance(req)
 	case req.form == formOuter:
@@ -66,23 +66,23 @@ func arrival(r *http1.Request) session.Arrival {
 
 // accept completes the handshake of an admitted client and starts the session. location is this member's own URI if a
 // balancer serves the client instead of redirecting it, and is otherwise empty.
-func (x *exchange) accept(req *request, came session.Arrival, location []byte) outcome {
+func (x *exchange) accept(req *request, how session.Arrival, location []byte) outcome {
 	w, route, head := x.w, req.route, req.Head
-	granted := wsx.Negotiate(head, route.extensions())
-	isResumable := req.beginsSocket() && !granted.PingPong && granted.Idle == 0
+	negotiated := wsx.Negotiate(head, route.extensions())
+	isResumable := req.beginsSocket() && !negotiated.PingPong && negotiated.Idle == 0
 	extension, deflate := "", false
 	offersDeflate := route.Compression || route.BackendCompression
-	if offersDeflate && !granted.PingPong { // KAAZING's ping-pong extension needs uncompressed text messages.
+	if offersDeflate && !negotiated.PingPong { // KAAZING's ping-pong extension needs uncompressed text messages.
 		extension, deflate = wsproto.AcceptDeflate(head)
 	}
 	serviceMayDeflate := !isResumable || route.BackendCompression
 	req.Deflate = deflate && serviceMayDeflate
 	offered := headers.Offered(head)
-	agreed, then := x.negotiateProtocol(req, offered)
-	if agreed == nil {
+	handshake, then := x.negotiateProtocol(req, offered)
+	if handshake == nil {
 		return then
 	}
-	if route.BackendCompression && !agreed.Deflate {
+	if route.BackendCompression && !handshake.Deflate {
 		deflate, req.Deflate = false, false
 	}
 	own := req.cors
@@ -93,11 +93,11 @@ func (x *exchange) accept(req *request, came session.Arrival, location []byte) o
 		own = append(slices.Clip(own), req.resumeField())
 	}
 	a := wsproto.Answer{
-		Protocol: route.Subprotocols.selected(req.Protocol, offered), Extensions: granted.Lines(),
-		Headers: req.withRenewed(route.handshakeFields(agreed.Fields, own)), SetCookie: req.cookie, Server: w.server(route), Date: w.Date(),
+		Protocol: route.Subprotocols.selected(req.Protocol, offered), Extensions: negotiated.Lines(),
+		Headers: req.withRenewed(route.handshakeFields(handshake.Fields, own)), SetCookie: req.cookie, Server: w.server(route), Date: w.Date(),
 	}
-	if agreed.Cookie != nil {
-		a.Headers = append(slices.Clip(a.Headers), http1.Field{Name: []byte("Set-Cookie"), Value: agreed.Cookie})
+	if handshake.Cookie != nil {
+		a.Headers = append(slices.Clip(a.Headers), http1.Field{Name: []byte("Set-Cookie"), Value: handshake.Cookie})
 	}
 	if deflate {
 		a.Extensions = append(a.Extensions, extension)
@@ -115,13 +115,13 @@ func (x *exchange) accept(req *request, came session.Arrival, location []byte) o
 
 	req.Since = session.Position(head)
 	u := &w.upgrade // Fill it in place: a literal would be built on the stack and then copied.
-	u.Request, u.Heartbeat, u.Mover, u.Extensions, u.Arrival = req.Request, beat, session.Mover(head), granted, came
+	u.Request, u.Heartbeat, u.MoveToken, u.Extensions, u.Arrival = req.Request, beat, session.MoveToken(head), negotiated, how
 	u.Progress, u.LinkDeflate = websocket.WantsProgress(head), isResumable && deflate
 	early := req.early()
 	var handler session.Handler
 	if isResumable {
 		x.t.SetTimeout(0)
-		credentials := resume.Credentials{}.Append(head, req.Principal, &route.Resumption.Credentials).WithResponse(req.withRenewed(agreed.Fields), &route.Resumption.Credentials)
+		credentials := resume.Credentials{}.Append(head, req.Principal, &route.Resumption.Credentials).WithResponse(req.withRenewed(handshake.Fields), &route.Resumption.Credentials)
 		s, link := w.resumable.AcceptSocket(x.t, &route.Route, route.Resumption, &req.resume, u)
 		s.Hold(&x.admission.claim)
 		s.Bind(credentials)

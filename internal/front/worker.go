@@ -102,10 +102,10 @@ type Worker struct {
 	scratch
 	stream streamScratch
 
-	exchanges   reuse.List[exchange]
-	visits      reuse.List[visit]
-	records     reuse.List[AccessRecord] // records is the free list of access log records.
-	subrequests reuse.List[subrequest]
+	exchanges       reuse.List[exchange]
+	requestContexts reuse.List[requestContext]
+	records         reuse.List[AccessRecord] // records is the free list of access log records.
+	subrequests     reuse.List[subrequest]
 
 	compressor compressor
 	chunkSize  [20]byte // chunkSize is scratch memory for a chunk's size line. A local array would escape to the heap.
@@ -118,33 +118,33 @@ type Worker struct {
 	extended  extendedHandler
 
 	redirects    redirectRate
-	silent       atomic.Int32 // silent counts the connections that have not sent a request yet.
+	newConns     atomic.Int32 // newConns counts the connections that have not sent a request yet.
 	holding      atomic.Bool  // New requests for HTTP handlers are delayed for a binary upgrade. See Hold.
 	noHeartbeats atomic.Bool  // Proxied WebSockets get no heartbeats, ahead of a rollback. See RetireHeartbeats.
 }
 
 // scratch holds a worker's reusable temporaries, which save allocations. Their contents are valid only during one call.
 type scratch struct {
-	req     http1.Request
-	query   Query
-	answer  Answer
-	cors    []http1.Field
-	upgrade session.Upgrade
-	agreed  session.HandshakeResponse // agreed stands in for the backend's handshake response if no backend is asked.
+	req            http1.Request
+	query          Query
+	decision       Decision
+	cors           []http1.Field
+	upgrade        session.Upgrade
+	localHandshake session.HandshakeResponse // localHandshake stands in for the backend's handshake response if no backend is asked.
 
-	serving           *buffers.Buffer // serving is the input buffer that exchange.serveHeld is working through.
-	request           request
-	target, continued target // The routing results of the request and of the session that it resumes.
-	envelope          httpxe.Envelope
-	res               response
-	url               []byte
-	text              []byte
+	serving               *buffers.Buffer // serving is the input buffer that exchange.serveBuffered is working through.
+	request               request
+	target, resumedTarget target // The routing results of the request and of the session that it resumes.
+	envelope              httpxe.Envelope
+	res                   response
+	url                   []byte
+	text                  []byte
 
 	requestIDField []byte // requestIDField holds the name and value of the request ID header in req.
-	asking         subrequestScratch
+	authRequest    subrequestScratch
 
-	// calling is the connection whose HTTP handler is running, or nil. It is reset if the handler panics.
-	calling session.Transport
+	// callingConn is the connection whose HTTP handler is running, or nil. It is reset if the handler panics.
+	callingConn session.Transport
 }
 
 // resetScratch clears the scratch memory after a panic, which may have left it inconsistent.
@@ -155,8 +155,8 @@ func (w *Worker) resetScratch() {
 	*c = compressor{spent: c.spent, queue: c.queue, scheduled: c.scheduled}
 }
 
-// Silent returns the number of connections that have not sent a request yet. It is safe for any goroutine.
-func (w *Worker) Silent() int { return int(w.silent.Load()) }
+// NewConns returns the number of connections that have not sent a request yet. It is safe for any goroutine.
+func (w *Worker) NewConns() int { return int(w.newConns.Load()) }
 
 // Hold sets whether new requests for HTTP handlers are delayed, so that the new process serves them after a binary
 // upgrade. It is safe for any goroutine.
@@ -170,12 +170,12 @@ func NewWorker(l session.Loop, index int, o *Options) *Worker {
 	w.Emulation.DetachTimeout, w.Emulation.BodyTimeout, w.Emulation.Logger = o.DetachTimeout, contentTimeout, o.Logger
 	w.name, w.resumable = []byte(o.Server), o.Resumable.NewTable(w.Worker)
 	w.exchanges = reuse.NewList(w.Reuse, maxIdleExchanges, (*exchange).reset)
-	w.visits = reuse.NewList(w.Reuse, maxIdleExchanges, (*visit).reset)
+	w.requestContexts = reuse.NewList(w.Reuse, maxIdleExchanges, (*requestContext).reset)
 	w.records = reuse.NewList(w.Reuse, maxIdleExchanges, func(s *AccessRecord) { *s = AccessRecord{} })
 	w.subrequests = reuse.NewList(w.Reuse, maxIdleExchanges, (*subrequest).reset)
 	w.wse, w.extended = newWSEHandler(w), newExtendedHandler(w)
 	w.Reuse.OnPanic(w.resetScratch)
-	w.Reuse.AddScratch(&w.url, &w.text, &w.requestIDField, &w.asking.text, &w.answer.Location, &w.answer.SetCookie)
+	w.Reuse.AddScratch(&w.url, &w.text, &w.requestIDField, &w.authRequest.text, &w.decision.Location, &w.decision.SetCookie)
 	return w
 }
 

@@ -13,7 +13,7 @@ func (congestedTransport) WriteSize() int { return 5000 }
 func TestRoomFollowsTheWriteSize(t *testing.T) {
 	w, _ := newTestWorker()
 	_, v := askForGzip(w)
-	x := v.(*visit).x
+	x := v.(*requestContext).x
 	x.t = congestedTransport{x.t}
 	if room := v.Room(); room != 5000 {
 		t.Errorf("got room for %d bytes, want 5000", room)

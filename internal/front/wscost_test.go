@@ -50,7 +50,7 @@ func newSocketRig() *socketRig {
 	g.w, g.loop = newTestWorker()
 	g.route, _ = echoRoute()
 	g.port.Routes.Store(&Routes{Router: oneRoute{g.route}})
-	g.w.CutOff = func(session.Cutoff) { g.logged++ }
+	g.w.OnCutoff = func(session.Cutoff) { g.logged++ }
 	g.w.options.Refused = func(*Refusal) { g.logged++ }
 	return g
 }

@@ -31,7 +31,7 @@ func newWSEHandler(w *Worker) wseHandler {
 type wseConn interface {
 	streamer
 	uploadConn
-	queryBalancer(req *request, kind ClientKind, suffix []byte) *Answer
+	queryBalancer(req *request, kind ClientKind, suffix []byte) *Decision
 	newLongPoll(d delivery) *longPoll
 }
 
@@ -136,29 +136,29 @@ func (req *request) checkCreate() (refusal *http1.StatusError) {
 // create opens an emulated WebSocket for a client that has passed the access checks.
 func (h *wseHandler) create(c wseConn, req *request) outcome {
 	route, offered := req.route, req.header("X-WebSocket-Protocol")
-	agreed, then := c.negotiateProtocol(req, offered)
-	if agreed == nil {
+	handshake, then := c.negotiateProtocol(req, offered)
+	if handshake == nil {
 		return then
 	}
-	var granted wsx.Extensions
-	granted.Grant(wsx.Extensions{Idle: route.Options.Inactivity}, req.header("X-WebSocket-Extensions"))
+	var negotiated wsx.Extensions
+	negotiated.Grant(wsx.Extensions{Idle: route.Options.Inactivity}, req.header("X-WebSocket-Extensions"))
 
 	s := h.w.Emulation.NewWebSocket(&route.Route, req.Client.RemoteAddr(), req.target.Emulated.Encoding, &req.createParams)
 	c.emulated().session = s
 	s.Hold(&req.admission.claim)
-	h.respondCreated(s, req, route.Subprotocols.selected(req.Protocol, offered), granted)
+	h.respondCreated(s, req, route.Subprotocols.selected(req.Protocol, offered), negotiated)
 	h.w.res.Fields = route.Response.Apply(h.w.res.Fields, headers.Login{})
-	h.w.res.Cookies = appendCookies(agreed, h.w.res.Cookies)
-	s.Open(&req.Request, granted.Idle > 0)
+	h.w.res.Cookies = appendCookies(handshake, h.w.res.Cookies)
+	s.Open(&req.Request, negotiated.Idle > 0)
 	return answered
 }
 
 // respondCreated prepares the 201 response that tells the client the upstream and downstream URLs of its session.
-func (h *wseHandler) respondCreated(s *emulation.WebSocket, req *request, protocol string, granted wsx.Extensions) {
+func (h *wseHandler) respondCreated(s *emulation.WebSocket, req *request, protocol string, negotiated wsx.Extensions) {
 	w := h.w
 	w.url = appendBase(w.url[:0], req)
 	w.text = wse.AppendCreateBody(w.text[:0], w.url, req.target.Emulated.Encoding, &s.ID, req.Head.RawQuery)
-	if idle := granted.AppendIdle(nil); len(idle) > 0 {
+	if idle := negotiated.AppendIdle(nil); len(idle) > 0 {
 		wse.Created(&w.res.Reply, w.text, []byte(protocol), idle)
 	} else {
 		wse.Created(&w.res.Reply, w.text, []byte(protocol))
@@ -265,9 +265,9 @@ func (x *exchange) newLongPoll(d delivery) *longPoll { return &longPoll{delivery
 // Conn returns the connection on which the request has arrived.
 func (p *longPoll) Conn() session.Transport { return p.x.t }
 
-// Keep returns the request's snapshot for a binary upgrade, and reports whether the new process can take over its
+// Snapshot returns the request's snapshot for a binary upgrade, and reports whether the new process can take over its
 // connection.
-func (p *longPoll) Keep(to session.Passage) (session.KeptRequest, bool) {
+func (p *longPoll) Snapshot(to session.Passage) (session.RequestSnapshot, bool) {
 	return p.x.snapshotRequest(&p.delivery, to)
 }
 
@@ -279,9 +279,9 @@ func (p *longPoll) Resume() {
 	other := w.res
 	w.res = response{delivery: p.delivery}
 	p.Fill(&w.res.Reply)
-	goesOn := x.answer()
+	staysOpen := x.answer()
 	w.res = other
-	if goesOn {
-		x.unpark()
+	if staysOpen {
+		x.resumePipelined()
 	}
 }

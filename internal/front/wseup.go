@@ -32,7 +32,7 @@ type uploadConn interface {
 	finishBody(next int)
 	answer() bool
 	serveRequests(p []byte)
-	snapshotRequest(d *delivery, p session.Passage) (session.KeptRequest, bool)
+	snapshotRequest(d *delivery, p session.Passage) (session.RequestSnapshot, bool)
 }
 
 // maxIdleUploads bounds a worker's free list of uploads.
@@ -174,9 +174,9 @@ func (u *upload) own() {
 // Conn returns the connection on which the request has arrived.
 func (u *upload) Conn() session.Transport { return u.t }
 
-// Keep returns the request's snapshot for a binary upgrade, and reports whether the new process can take over its
+// Snapshot returns the request's snapshot for a binary upgrade, and reports whether the new process can take over its
 // connection.
-func (u *upload) Keep(p session.Passage) (session.KeptRequest, bool) {
+func (u *upload) Snapshot(p session.Passage) (session.RequestSnapshot, bool) {
 	return u.conn.snapshotRequest(&u.delivery, p)
 }
 

@@ -40,7 +40,7 @@ func (g builder) routeFor(c *conf.Service, a *conf.Accept) (*front.Route, error)
 func (g builder) newRoute(s *service, a *conf.Accept) (_ *front.Route, err error) {
 	c := s.conf
 	o, uri := &c.AcceptOptions, a.URI.String()
-	isHTTP := s.site != nil && (s.ws == nil || balance.ClassOf(a.URI.Scheme) == balance.HTTP)
+	isHTTP := s.newHandler != nil && (s.ws == nil || balance.ClassOf(a.URI.Scheme) == balance.HTTP)
 	r := &front.Route{
 		Route: session.Route{
 			State: g.routeState(uri), Balanced: len(c.Balances) > 0,
@@ -56,24 +56,24 @@ func (g builder) newRoute(s *service, a *conf.Accept) (_ *front.Route, err error
 		},
 		Direct: g.members.Direct(a.URI).String(),
 		Events: s.ws != nil && balance.ClassOf(a.URI.Scheme) == balance.SSE, SecureURL: g.services.accepts.Sibling(c, a),
-		Handshake:    s.handshake,
-		ForwardAuth:  s.forwardAuth,
-		Forwards:     s.handshake != nil && c.ConnectOptions.ClientRequest,
-		Sticky:       stickiness(s),
-		TakesOdd:     c.Redirect != nil && c.Redirect.KeepPath || c.FixedResponse != nil,
-		Redirects:    c.Redirect != nil,
-		MaxBody:      o.BodyMax,
-		KeepAlive:    o.KeepaliveTimeout,
-		Subprotocols: front.Subprotocols{Own: s.protocols, Pass: s.pass || o.Protocols != nil, Passed: o.Protocols, TokenMarker: tokenMarker(c)},
-		Compression:  o.Compression == mode.GatewayCompression,
-		Compresses:   o.HTTPCompression && (c.HTTPProxy != nil || c.Directory != nil),
-		GRPC:         c.IsGRPC(),
-		Strict:       o.WSEStrict,
-		NoPlain:      a.Without&conf.Native != 0,
-		NoExtended:   a.Without&conf.Extended != 0,
-		NoEmulated:   a.Without&conf.Emulated != 0,
-		NoCookieAPI:  !o.CookieAPI,
-		NoServer:     !o.ServerHeader,
+		Handshake:     s.handshake,
+		ForwardAuth:   s.forwardAuth,
+		Forwards:      s.handshake != nil && c.ConnectOptions.ClientRequest,
+		Sticky:        stickiness(s),
+		AllowsUnusual: c.Redirect != nil && c.Redirect.KeepPath || c.FixedResponse != nil,
+		Redirects:     c.Redirect != nil,
+		MaxBody:       o.BodyMax,
+		KeepAlive:     o.KeepaliveTimeout,
+		Subprotocols:  front.Subprotocols{Own: s.protocols, Pass: s.pass || o.Protocols != nil, Passed: o.Protocols, TokenMarker: tokenMarker(c)},
+		Compression:   o.Compression == mode.GatewayCompression,
+		Compresses:    o.HTTPCompression && (c.HTTPProxy != nil || c.Directory != nil),
+		GRPC:          c.IsGRPC(),
+		Strict:        o.WSEStrict,
+		NoPlain:       a.Without&conf.Native != 0,
+		NoExtended:    a.Without&conf.Extended != 0,
+		NoEmulated:    a.Without&conf.Emulated != 0,
+		NoCookieAPI:   !o.CookieAPI,
+		NoServer:      !o.ServerHeader,
 	}
 	r.Request, r.NoConventions = requestRules(c), o.NoConventions
 	r.Options.Reserves = reservedHeaders(c, &r.Request)
@@ -90,10 +90,10 @@ func (g builder) newRoute(s *service, a *conf.Accept) (_ *front.Route, err error
 	if r.Options.Clients = g.clientLimits.Limits(accept.ClientRulesOf(c)); r.Options.Clients != nil {
 		r.Options.Limited = g.refusals.Limited(r)
 	}
-	if r.Rate = accept.Limited(o.MaximumOutboundRate); r.Rate > 0 {
+	if r.Rate = accept.RateLimit(o.MaximumOutboundRate); r.Rate > 0 {
 		r.Options.Tune = accept.Pace(r.Rate)
 	}
-	if r.Meeting = g.tunnels.MeetingOf(c); r.Meeting != nil || r.NoConventions {
+	if r.Rendezvous = g.tunnels.AcceptorOf(c); r.Rendezvous != nil || r.NoConventions {
 		r.NoExtended, r.NoEmulated, r.NoCookieAPI = true, true, true
 	}
 	if c.Type == "balancer" {
@@ -108,14 +108,14 @@ func (g builder) newRoute(s *service, a *conf.Accept) (_ *front.Route, err error
 		return nil, err
 	}
 	if gd != nil {
-		r.Guard = gd
+		r.Authenticator = gd
 	}
-	var site httpsite.Site
+	var handler httpsite.Handler
 	if isHTTP {
-		if site, err = s.site(a); err != nil {
+		if handler, err = s.newHandler(a); err != nil {
 			return nil, err
 		}
-		r.Site, r.IsHTTPProxy, r.Admin = site, c.HTTPProxy != nil, s.isCenter
+		r.Handler, r.IsHTTPProxy, r.Admin = handler, c.HTTPProxy != nil, s.isCenter
 		r.ForwardsDots = r.IsHTTPProxy && c.HTTPProxy.ForwardsDots
 	}
 	r.Ownership = accept.OwnershipOf(r, c, a, s.routes)
@@ -123,7 +123,7 @@ func (g builder) newRoute(s *service, a *conf.Accept) (_ *front.Route, err error
 	if r.Balancer != nil {
 		r.ServesRoot = accept.BalancerServesRoot(g.cfg, a.URI, g.routesOf)
 	} else {
-		r.ServesRoot = accept.ServesRoot(r, c, a, site)
+		r.ServesRoot = accept.ServesRoot(r, c, a, handler)
 	}
 	return r, nil
 }

@@ -481,7 +481,7 @@ func TestStopWithSilentHTTP2Client(t *testing.T) {
 	config.NextProtos = []string{"h2"}
 	dialTLS(t, at, config)
 	eventually(t, "the client is there", func() bool {
-		return g.listeners.Answering() > 0
+		return g.listeners.HTTP2Conns() > 0
 	})
 	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Second)
 	defer cancel()

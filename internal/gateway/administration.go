@@ -35,37 +35,37 @@ type Log interface {
 // views returns the options that connect the admin API to the components of this generation.
 func (g *Gateway) views() admin.Options {
 	seen := g.tunnels.View()
-	g.backends.Through(seen.Reached)
+	g.backends.SetTunnelCheck(seen.Reached)
 	d, with := g.doctor(), withTunnels{g.services, g.balancers, seen}
 	d.explain = g.explain
 	if len(g.cfg.Meetings) > 0 {
-		d.examinations = append(d.examinations, examination{"tunnels", "all names have a tunnel, except any reported separately", seen.Check})
+		d.checks = append(d.checks, doctorCheck{"tunnels", "all names have a tunnel, except any reported separately", seen.Check})
 		d.troubles = append(d.troubles, seen.Troubles)
 	}
 	o := &g.cfg.Gateway.Operators
 	return admin.Options{
 		Members: view{g.members, g.self}, Services: with, Balancer: with, Sessions: g.traffic, Tunnels: seen,
-		Settings: settings{g.members.ID, g.cfg, g.stores}, Steering: butMeetingPlaces{g.steering(), g.cfg}, Reloads: g.given.Reloads, Doctor: d, Troubles: d,
+		Settings: settings{g.members.ID, g.cfg, g.stores}, Steering: rendezvousSteering{g.steering(), g.cfg}, Reloads: g.opts.Reloads, Doctor: d, Troubles: d,
 		Condition: &condition{tasks: g.lifetime, panics: &g.panics, sessions: g.traffic.Sessions, own: g.members.Own, stores: g.stores, services: g.services},
 		Journal:   g.report.Journal, Logger: g.log, Panics: &g.panics,
 		Users: g.logins.Operators, TokenFile: o.TokenFile, Hosts: management.KnownHosts(g.cfg), Profiles: o.Profiles,
-		Metrics: slices.Concat(g.sources(), []metrics.Source{seen.Measure}, g.given.Metrics),
+		Metrics: slices.Concat(g.sources(), []metrics.Source{seen.Measure}, g.opts.Metrics),
 	}
 }
 
 func newManagement(g *Gateway) *management.Server {
 	all := g.shared // The closure must not keep the first generation alive.
 	return management.New(management.Options{
-		Config: g.cfg, Log: g.log, Tasks: g.lifetime, Upgraded: g.before != nil, Missing: g.given.Missing,
+		Config: g.cfg, Log: g.log, Tasks: g.lifetime, Upgraded: g.before != nil, Missing: g.opts.Missing,
 		Keys: func() *certs.Store { return all.running().stores.Keys },
 	})
 }
 
-// administer starts the admin API, the Command Center and the admin socket.
-func (g *Gateway) administer() error {
+// startAdmin starts the admin API, the Command Center and the admin socket.
+func (g *Gateway) startAdmin() error {
 	options := g.views()
-	if g.given.Log != nil {
-		options.Levels, options.Log = g.given.Log, g.given.Log
+	if g.opts.Log != nil {
+		options.Levels, options.Log = g.opts.Log, g.opts.Log
 	}
 	var calls net.Listener
 	if c := g.cfg.Cluster; c != nil {
@@ -90,7 +90,7 @@ func (g *Gateway) sources() []metrics.Source {
 // measure is the [metrics.Source] of the process.
 func (g *Gateway) measure(e metrics.Emitter) {
 	g.process.Measure(e)
-	refused := g.given.Reloads != nil && g.given.Reloads.Reloaded().State == api.Refused
+	refused := g.opts.Reloads != nil && g.opts.Reloads.Reloaded().State == api.Refused
 	e.Value(metrics.ReloadSuccessful, report.Number(!refused))
 
 	now := g.members.Own.Now()
@@ -110,7 +110,7 @@ func (g *Gateway) measure(e metrics.Emitter) {
 // self describes this member to operators.
 func (g *Gateway) self() api.Member {
 	m := api.Member{
-		ID: g.members.ID, Self: true, Linked: true, Version: g.given.Version, Started: g.process.Began,
+		ID: g.members.ID, Self: true, Linked: true, Version: g.opts.Version, Started: g.process.Began,
 		Sessions: g.services.served(), Process: g.process.Describe(), Management: g.services.managedAt(), Figures: new(api.Figures),
 		MeetingPlaces: len(g.cfg.Meetings),
 	}
@@ -122,7 +122,7 @@ func (g *Gateway) self() api.Member {
 	m.Figures.Sessions, m.Figures.RefusedTotal, m.Figures.RedirectsTotal = g.Sessions(), g.refusals.Total(), g.balancers.SentOn()
 	m.State = g.members.Own.Now()
 	if m.State == api.Draining && g.cfg.Gateway.DrainFinishes { // 'kzfast drain --wait' also waits for the connections relayed for other members.
-		m.Sessions += g.relays.Carried()
+		m.Sessions += g.relays.RelayedConns()
 	}
 	m.Name, m.Since = g.members.Own.Told()
 	return m
@@ -160,24 +160,24 @@ func (w withTunnels) Balancers() []api.BalancerURI {
 	return list
 }
 
-// butMeetingPlaces wraps an [admin.Steering], and refuses to stop or start the service of a rendezvous URI, because
+// rendezvousSteering wraps an [admin.Steering], and refuses to stop or start the service of a rendezvous URI, because
 // stopping it would close no tunnel.
-type butMeetingPlaces struct {
+type rendezvousSteering struct {
 	admin.Steering
 	cfg *conf.Config
 }
 
 // StopService implements [admin.Steering].
-func (s butMeetingPlaces) StopService(name string) error {
+func (s rendezvousSteering) StopService(name string) error {
 	return s.steer(name, s.Steering.StopService)
 }
 
 // StartService implements [admin.Steering].
-func (s butMeetingPlaces) StartService(name string) error {
+func (s rendezvousSteering) StartService(name string) error {
 	return s.steer(name, s.Steering.StartService)
 }
 
-func (s butMeetingPlaces) steer(name string, do func(string) error) error {
+func (s rendezvousSteering) steer(name string, do func(string) error) error {
 	if c := s.cfg.Service(name); c != nil && c.Type == conf.ReverseType {
 		return errors.New("a tunnel endpoint stays open while services connect through it; stop those services, or drain the inner gateway")
 	}

@@ -65,7 +65,7 @@ func (l *services) reconsider(why cause, list ...*service) {
 			l.listeners.ListenAgain(s.routes)
 		}
 		s.withdrawn.Store(down)
-		s.takes(why)
+		s.updatePresence(why)
 		changed = append(changed, s)
 	}
 	if len(changed) > 0 {
@@ -169,7 +169,7 @@ func (l *services) halt(name string, halted bool) error {
 	}
 	l.log.Info("service changed", "service", name, "stopped", halted)
 	if halted {
-		l.closeOf(s)
+		l.closeSessions(s)
 	}
 	return nil
 }
@@ -182,7 +182,7 @@ func (s *shared) refuseNew(refuse bool) {
 	l := s.current.Load().services
 	l.markRoutes()
 	for _, v := range l.list {
-		v.takes(byDrain)
+		v.updatePresence(byDrain)
 	}
 }
 
@@ -248,7 +248,7 @@ func (l *services) snapshotHalted() (names []string) {
 // restoreHalted stops the named services again after a binary upgrade. It must run before the listeners open.
 func (l *services) restoreHalted(names []string) {
 	for _, name := range names {
-		if s := l.formerly(name); s != nil {
+		if s := l.byPreviousName(name); s != nil {
 			s.halted.Store(true)
 			s.withdrawn.Store(true)
 			s.unbind(true)

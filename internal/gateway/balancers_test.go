@@ -227,7 +227,7 @@ func TestBalanceAllocations(t *testing.T) {
 		if _, err := r.Parse([]byte("GET /echo HTTP/1.1\r\nHost: b\r\n"+lines+"\r\n"), http1.Limits{}); err != nil {
 			t.Fatal(err)
 		}
-		var a front.Answer
+		var a front.Decision
 		q := &front.Query{Request: &r, Transport: clientAt(netip.AddrPortFrom(netip.MustParseAddr(ip), 0))}
 		if n := testing.AllocsPerRun(200, func() { route.Balancer.Balance(q, &a) }); n != 0 || a.Action == front.ActionNone {
 			t.Errorf("%q: %v allocations for action %d", lines, n, a.Action)

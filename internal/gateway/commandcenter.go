@@ -39,7 +39,7 @@ func (l *services) hasCenter(c *conf.Service) bool {
 // makeCenter makes the directory service s serve the Command Center.
 func (l *services) makeCenter(s *service) {
 	s.isCenter = true
-	s.site = func(a *conf.Accept) (httpsite.Site, error) {
+	s.newHandler = func(a *conf.Accept) (httpsite.Handler, error) {
 		c := l.management.NewCommandCenter(a.URI)
 		l.centers = append(l.centers, c)
 		return httpadapter.New(c, httpadapter.Options{Layout: http1.LayoutDateLast}), nil
@@ -66,7 +66,7 @@ func (l *services) openCenters() {
 // operator's own.
 func sameOrigin(all []*service, u conf.URI) (names []string, level slog.Level) {
 	for _, s := range all {
-		if s.site != nil && !s.isCenter && slices.ContainsFunc(s.conf.Accepts, func(a *conf.Accept) bool {
+		if s.newHandler != nil && !s.isCenter && slices.ContainsFunc(s.conf.Accepts, func(a *conf.Accept) bool {
 			return a.URI.Scheme == u.Scheme && a.URI.Authority() == u.Authority()
 		}) {
 			names = append(names, s.conf.Name)

@@ -65,10 +65,10 @@ func components() []component {
 	}, {
 		stage: beforeClients,
 		Snapshot: func(g *Gateway, s *snapshot.Snapshot) {
-			s.Monitoring.Counts.Handshakes = g.clientLimits.Keep(time.Now())
+			s.Monitoring.Counts.Handshakes = g.clientLimits.Snapshot(time.Now())
 		},
 		Restore: func(g *Gateway, s *snapshot.Snapshot) {
-			g.clientLimits.Resume(s.Monitoring.Counts.Handshakes, time.Now())
+			g.clientLimits.Restore(s.Monitoring.Counts.Handshakes, time.Now())
 		},
 	}, {
 		stage:    beforeClients,
@@ -153,16 +153,16 @@ func (g *Gateway) restore(at startStage) {
 }
 
 func snapshotLog(g *Gateway, s *snapshot.Snapshot) {
-	if log := g.given.Log; log != nil {
+	if log := g.opts.Log; log != nil {
 		s.Log = log.Keep()
 	}
 }
 
 func accessPipes(g *Gateway) (list []inherit.Kept) {
-	if g.given.Log == nil {
+	if g.opts.Log == nil {
 		return nil
 	}
-	for path, pipe := range g.given.Log.AccessPipes() {
+	for path, pipe := range g.opts.Log.AccessPipes() {
 		if fd := inherit.Copy(pipe); fd > 0 {
 			list = append(list, inherit.Kept{Network: snapshot.PipeNetwork, Addr: path, FD: fd})
 		}
@@ -171,7 +171,7 @@ func accessPipes(g *Gateway) (list []inherit.Kept) {
 }
 
 func restoreLog(g *Gateway, s *snapshot.Snapshot) {
-	if log := g.given.Log; log != nil {
+	if log := g.opts.Log; log != nil {
 		s.RestoreErr = log.Resume(s.Log)
 	}
 }
@@ -207,7 +207,7 @@ func (l *services) snapshotHealth() (list []wire.DownEndpoints) {
 
 func (l *services) restoreHealth(list []wire.DownEndpoints) {
 	for _, d := range list {
-		if s := l.formerly(d.Service); s != nil && s.pool() != nil {
+		if s := l.byPreviousName(d.Service); s != nil && s.pool() != nil {
 			s.pool().Restore(&d.Pool)
 		}
 	}

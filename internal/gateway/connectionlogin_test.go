@@ -178,7 +178,7 @@ func TestPrivacyFollowsTheForwardedHead(t *testing.T) {
 		}
 		r.servedAs(r.ann, "/", login)
 		r.stranger("/")
-		if dials := appPool(r.Gateway).Backends()[0].Figures().Connects[0]; int64(dials) != want {
+		if dials := appPool(r.Gateway).Backends()[0].Summary().Connects[0]; int64(dials) != want {
 			t.Errorf("%s: %d connections, want %d", edit, dials, want)
 		}
 	}

@@ -23,20 +23,20 @@ import (
 
 // A doctor looks for faults: thoroughly when an operator asks, and once a second for alarms.
 type doctor struct {
-	explain      func(api.Inquiry) (*api.Explanation, error)
-	cfg          *conf.Config
-	panics       *panics.Catcher
-	member       string
-	examinations []examination
-	troubles     []func(time.Time) []api.Trouble
+	explain  func(api.Inquiry) (*api.Explanation, error)
+	cfg      *conf.Config
+	panics   *panics.Catcher
+	member   string
+	checks   []doctorCheck
+	troubles []func(time.Time) []api.Trouble
 }
 
-// An examination is one check of 'kzfast doctor'. run returns the problems that it finds. It may use the network, and
+// A doctorCheck is one check of 'kzfast doctor'. run returns the problems that it finds. It may use the network, and
 // must return when its context ends.
-type examination struct {
-	name string // name is the check's name in the report.
-	well string // well is the text to report if nothing is found, or "" if that proves nothing.
-	run  func(context.Context) []api.Finding
+type doctorCheck struct {
+	name   string // name is the check's name in the report.
+	okText string // okText is the text to report if nothing is found, or "" if that proves nothing.
+	run    func(context.Context) []api.Finding
 }
 
 // doctor returns the checks and alarm sources of this generation, which the components themselves implement.
@@ -47,7 +47,7 @@ type examination struct {
 // docs/reference/api.md.
 func (g *Gateway) doctor() *doctor {
 	d := &doctor{cfg: g.cfg, panics: &g.panics, member: g.members.ID}
-	d.examinations = []examination{
+	d.checks = []doctorCheck{
 		{"open files", "the open file limit is high enough", d.checkFiles},
 		{"io_uring", "busy event loops send through io_uring", g.process.CheckIOUring},
 		{"addresses", "the host names given to clients resolve", d.checkNames},
@@ -66,7 +66,7 @@ func (g *Gateway) doctor() *doctor {
 	d.troubles = []func(time.Time) []api.Trouble{backends, g.services.handoverLoops, g.members.Troubles, g.members.LeftOut, g.refusals.Troubles, g.logins.Troubles, g.stores.Troubles, g.process.Troubles}
 	d.troubles = append(d.troubles, g.network.Troubles, g.report.Troubles, g.relayed.Troubles, func(now time.Time) []api.Trouble { return accept.OverloadAlarms(g.listeners, now) })
 	d.troubles = append(d.troubles, members.Verdicts{Members: g.members}.Troubles) // Its member_unreached alarm replaces that of g.members.
-	d.troubles = append(d.troubles, func(time.Time) []api.Trouble { return missingAlarms(g.given.Missing) })
+	d.troubles = append(d.troubles, func(time.Time) []api.Trouble { return missingAlarms(g.opts.Missing) })
 	return d
 }
 
@@ -74,10 +74,10 @@ func (g *Gateway) doctor() *doctor {
 func (d *doctor) Examine(ctx context.Context) []api.Finding {
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
-	return d.examine(ctx, d.examinations)
+	return d.examine(ctx, d.checks)
 }
 
-func (d *doctor) examine(ctx context.Context, each []examination) []api.Finding {
+func (d *doctor) examine(ctx context.Context, each []doctorCheck) []api.Finding {
 	found := make([][]api.Finding, len(each))
 	var all sync.WaitGroup
 	for i, c := range each {
@@ -86,8 +86,8 @@ func (d *doctor) examine(ctx context.Context, each []examination) []api.Finding 
 			switch {
 			case err != nil:
 				found[i] = []api.Finding{report.Finding(api.Warning, panics.Remedy, "not checked: %v", err)}
-			case len(found[i]) == 0 && c.well != "":
-				found[i] = []api.Finding{{Text: c.well}}
+			case len(found[i]) == 0 && c.okText != "":
+				found[i] = []api.Finding{{Text: c.okText}}
 			}
 			for j := range found[i] {
 				found[i][j].Member, found[i][j].Check = d.member, c.name

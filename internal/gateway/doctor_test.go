@@ -18,7 +18,7 @@ func TestExaminationPanics(t *testing.T) {
 	ip := freeport.Loopback("127.0.0.56")
 	uri := fmt.Sprintf("ws://%s:%d/", ip, freeport.New(t))
 	g := start(t, echoAt("echo", uri, ""))
-	list := g.doctor().examine(t.Context(), []examination{
+	list := g.doctor().examine(t.Context(), []doctorCheck{
 		{"broken", "", func(context.Context) []api.Finding { panic("it is broken") }},
 		{"well", "all is well", func(context.Context) []api.Finding { return nil }},
 	})

@@ -44,23 +44,23 @@ import (
 
 // Options are the settings of a gateway that do not come from its configuration.
 type Options struct {
-	Logger  *slog.Logger     // Logger may be nil, which discards the log.
-	Version string           // Version is the software version that other members see.
-	Access  *logs.AccessLog  // Access, if not nil, logs every HTTP request and every session that ends.
-	Log     Log              // Log, if not nil, lets operators view the log and change its levels.
-	Metrics []metrics.Source // Metrics are additional sources from the enclosing process.
-	Before  []byte           // Before is the snapshot from the old process's Upgrade, or nil for a fresh start.
-	Commit  func()           // Commit is called at the point after which an upgrade can no longer roll back.
+	Logger   *slog.Logger     // Logger may be nil, which discards the log.
+	Version  string           // Version is the software version that other members see.
+	Access   *logs.AccessLog  // Access, if not nil, logs every HTTP request and every session that ends.
+	Log      Log              // Log, if not nil, lets operators view the log and change its levels.
+	Metrics  []metrics.Source // Metrics are additional sources from the enclosing process.
+	Snapshot []byte           // Snapshot is the snapshot from the old process's Upgrade, or nil for a fresh start.
+	Commit   func()           // Commit is called at the point after which an upgrade can no longer roll back.
 
-	// CanReturn reports whether an upgrade could still roll back to the old process. If not, Start continues without
+	// CanRollBack reports whether an upgrade could still roll back to the old process. If not, Start continues without
 	// the listeners that it cannot open. nil means that it could.
-	CanReturn func() bool
-	Missing   *missing.Resources // Missing tracks the resources that the process runs without. If it is nil, New creates one.
+	CanRollBack func() bool
+	Missing     *missing.Resources // Missing tracks the resources that the process runs without. If it is nil, New creates one.
 
-	Resolver *resolver.Resolver // Resolver resolves backends, members and tunnels. If it is nil, New creates one.
-	Reloads  admin.Reloads      // Reloads, if not nil, starts reloads and binary upgrades.
-	Reloaded func(api.Reload)   // Reloaded is called with the result of a reload or a binary upgrade.
-	Returned string             // Returned is why an upgrade was rolled back to this program, or "".
+	Resolver       *resolver.Resolver // Resolver resolves backends, members and tunnels. If it is nil, New creates one.
+	Reloads        admin.Reloads      // Reloads, if not nil, starts reloads and binary upgrades.
+	Reloaded       func(api.Reload)   // Reloaded is called with the result of a reload or a binary upgrade.
+	RollbackReason string             // RollbackReason is why an upgrade was rolled back to this program, or "".
 
 	readOnly bool // The build creates no directories; see [TryBuild].
 	offline  bool // The configuration may be for another host; see [Offline].
@@ -74,7 +74,7 @@ type Gateway struct {
 	cfg   *conf.Config
 	log   *slog.Logger
 	scope *registry.Scope // scope tracks this generation's lookups of state that survives reloads.
-	given Options         // These are the options passed to New.
+	opts  Options         // These are the options passed to New.
 	tasks *tasks.Group    // tasks end when the next generation takes over.
 
 	bulletin *bulletin.Bulletin
@@ -122,7 +122,7 @@ func New(cfg *conf.Config, o Options) (*Gateway, error) {
 
 // newGeneration builds the generation that follows previous, or the first generation if that is nil.
 func newGeneration(cfg *conf.Config, o Options, previous *Gateway) (*Gateway, error) {
-	g := &Gateway{cfg: cfg, log: o.Logger, given: o, tasks: tasks.New(), stores: trust.New(cfg, o.Logger)}
+	g := &Gateway{cfg: cfg, log: o.Logger, opts: o, tasks: tasks.New(), stores: trust.New(cfg, o.Logger)}
 	g.stores.TrustChanged = builder{g}.onTrustChanged
 	if err := (builder{g}).build(previous); err != nil {
 		g.discard()
@@ -183,14 +183,14 @@ type builder struct{ *Gateway }
 func (g builder) isFirst() bool { return g.current.Load() == g.Gateway }
 
 func (g builder) build(previous *Gateway) (err error) {
-	g.process = process.Info{Version: g.given.Version, Config: g.cfg, Loops: cmp.Or(g.cfg.Gateway.Loops, runtime.GOMAXPROCS(0))}
+	g.process = process.Info{Version: g.opts.Version, Config: g.cfg, Loops: cmp.Or(g.cfg.Gateway.Loops, runtime.GOMAXPROCS(0))}
 	if previous != nil {
 		g.shared = previous.shared
 		if g.cfg.Gateway.Loops == previous.cfg.Gateway.Loops { // Keep the number of loops, even if the number of processors has changed.
 			g.process.Loops = previous.loops()
 		}
 	} else {
-		g.shared = newShared(&g.given)
+		g.shared = newShared(&g.opts)
 		g.current.Store(g.Gateway)
 		if err = g.readSnapshot(); err != nil {
 			return err
@@ -198,7 +198,7 @@ func (g builder) build(previous *Gateway) (err error) {
 		g.management = newManagement(g.Gateway)
 	}
 	g.scope = g.registry.NewScope()
-	if err = g.buildSubjects(); err != nil {
+	if err = g.buildComponents(); err != nil {
 		return err
 	}
 	if err = g.buildServices(previous); err != nil {
@@ -236,19 +236,19 @@ func (g builder) require(r missing.Resource) error {
 	if !g.cfg.Inherited() {
 		return r.Open()
 	}
-	g.given.Missing.Open(g.tasks.Ctx, r)
+	g.opts.Missing.Open(g.tasks.Ctx, r)
 	return nil
 }
 
 // readSnapshot reads what the previous process has left, if there was one, and restores what the build depends on.
 func (g builder) readSnapshot() (err error) {
-	if g.given.Before != nil {
-		if g.before, err = snapshot.Read(g.given.Before, g.given.Version, &g.panics); err != nil {
+	if g.opts.Snapshot != nil {
+		if g.before, err = snapshot.Read(g.opts.Snapshot, g.opts.Version, &g.panics); err != nil {
 			return err
 		}
-		g.given.Before = nil
+		g.opts.Snapshot = nil
 		if g.restore(beforeBuild); g.before.RestoreErr != nil {
-			return snapshot.TakeoverError(g.given.Version, g.before.Release, g.before.RestoreErr)
+			return snapshot.TakeoverError(g.opts.Version, g.before.Release, g.before.RestoreErr)
 		}
 	}
 	if g.secret == nil {
@@ -258,9 +258,9 @@ func (g builder) readSnapshot() (err error) {
 	return nil
 }
 
-// buildSubjects creates the components of the generation, such as members, listeners and logins, and wires them
+// buildComponents creates the components of the generation, such as members, listeners and logins, and wires them
 // together.
-func (g builder) buildSubjects() (err error) {
+func (g builder) buildComponents() (err error) {
 	g.dial = &dial.Dialer{Log: g.log, Tasks: g.tasks, Stores: g.stores, Names: g.names}
 	g.logins = login.New(g.log, g.tasks, g.stores, accept.CertificateOn)
 	g.logins.Lifetime, g.logins.Scope, g.logins.Panics = g.lifetime.Ctx, g.scope, &g.panics
@@ -278,8 +278,8 @@ func (g builder) buildSubjects() (err error) {
 	}
 	if g.members, err = members.New(members.Options{
 		Config: g.cfg, Log: g.log, Report: g.report, Tasks: g.tasks, Panics: &g.panics, Dialer: g.dial, Verify: g.verifyRelays, Heard: g.handleEvent, Remedy: g.remedy,
-		Past: past, Running: running, Lifetime: g.lifetime, Scope: g.scope, Offline: g.given.offline,
-	}, g.given.Version); err != nil {
+		Past: past, Running: running, Lifetime: g.lifetime, Scope: g.scope, Offline: g.opts.offline,
+	}, g.opts.Version); err != nil {
 		return err
 	}
 	if g.isFirst() {
@@ -293,11 +293,11 @@ func (g builder) buildSubjects() (err error) {
 	}
 	g.listeners = &accept.Listeners{Options: accept.Options{
 		Config: g.cfg, Log: g.log, Tasks: g.lifetime, Stores: g.stores, Vouchers: vouchers, Secret: g.secret, Scope: g.scope, Continued: g.before != nil || !g.isFirst(),
-		Refused: g.refusals.Add, RouteFor: g.routeFor, Offline: g.given.offline,
+		Refused: g.refusals.Add, RouteFor: g.routeFor, Offline: g.opts.offline,
 	}}
 	g.backends = &backends.Monitor{Config: g.cfg, Member: g.members.ID}
 	if g.tunnels, err = tunnels.New(tunnels.Options{
-		Config: g.cfg, Log: g.log, Tasks: g.tasks, Dial: g.dial, Listeners: g.listeners, Members: g.members, Release: g.given.Version,
+		Config: g.cfg, Log: g.log, Tasks: g.tasks, Dial: g.dial, Listeners: g.listeners, Members: g.members, Release: g.opts.Version,
 		Monitor: func(c *conf.Service) func() bool {
 			s := g.services.byConf[c]
 			s.monitorHealth()
@@ -346,14 +346,14 @@ func (g *Gateway) verifyRelays(member string) {
 // buildACME creates the ACME manager and its storage directories, if the configuration obtains certificates
 // automatically.
 func (g builder) buildACME(previous *Gateway) error {
-	if g.given.offline {
+	if g.opts.offline {
 		return nil
 	}
 	o, found := check.Obtaining(g.cfg)
 	if err := check.Failure(found); err != nil || o == nil {
 		return err
 	}
-	if !g.given.readOnly {
+	if !g.opts.readOnly {
 		storage := missing.Resource{Name: "<kz:storage>", Remedy: "make the directory writable by the gateway", Open: o.MakeFolders}
 		if err := g.require(storage); err != nil {
 			return fmt.Errorf("%s: %s: %w; %s", g.cfg.ACME.Pos, storage.Name, err, storage.Remedy)

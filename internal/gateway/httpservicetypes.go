@@ -44,7 +44,7 @@ func makeHTTPProxy(g *Gateway, s *service) error {
 		Request: requestEdit(&p.Headers), Response: responseEdit(g.cfg, c), TokenMarker: tokenMarker(c),
 		Relayed: front.RelayedClient, Hidden: hiddenCookies(c), Reserved: c.ForwardAuth.Headers,
 		CompatErrors: p.CompatErrors, ConnectTimeout: p.ConnectTimeout, ResponseTimeout: p.ResponseTimeout,
-		Redirects: c.ConnectOptions.MaximumRedirects, Elsewhere: g.dial.PageElsewhere(c), Identity: c.ForwardAuth.Headers,
+		Redirects: c.ConnectOptions.MaximumRedirects, ResolveRedirect: g.dial.RedirectResolver(c), Identity: c.ForwardAuth.Headers,
 		NoKeepAlive: !c.ConnectOptions.Keepalive, KeepAliveTimeout: c.ConnectOptions.KeepaliveTimeout, MaxAge: g.cfg.Gateway.BackendMaxAge,
 		Resources: func() httpproxy.Resources { return g.process.Engine },
 		Logger:    g.log.With("service", c.Name),
@@ -66,7 +66,7 @@ func makeHTTPProxy(g *Gateway, s *service) error {
 		o.Name = "kaazing"
 	}
 	for _, u := range c.Connects {
-		t, err := webServer(g, c, u)
+		t, err := httpProxyTarget(g, c, u)
 		if err != nil {
 			return err
 		}
@@ -81,7 +81,7 @@ func makeHTTPProxy(g *Gateway, s *service) error {
 	}
 	h := httpproxy.New(o)
 	s.run = h
-	s.site = func(a *conf.Accept) (httpsite.Site, error) {
+	s.newHandler = func(a *conf.Accept) (httpsite.Handler, error) {
 		u, _ := url.Parse(a.URI.String()) // Package conf has validated the URI.
 		return h.At(u, g.services.accepts.Neighbors(a)), nil
 	}
@@ -162,8 +162,8 @@ func (g builder) watchAuthServer(user, proxy *conf.Service, b *upstream.Backend)
 	return nil
 }
 
-// webServer returns the http.proxy backend for the connect URI u.
-func webServer(g *Gateway, c *conf.Service, u conf.URI) (t httpproxy.Target, err error) {
+// httpProxyTarget returns the http.proxy backend for the connect URI u.
+func httpProxyTarget(g *Gateway, c *conf.Service, u conf.URI) (t httpproxy.Target, err error) {
 	if t.Connect, err = u.URL(); err != nil {
 		return t, err
 	}
@@ -218,14 +218,14 @@ func makeDirectory(g *Gateway, s *service) error {
 	}
 	_ = builder{g}.require(directoryResource(p.Directory, check)) // directory.New reports the same error.
 	if g.services.files == nil {
-		g.services.files = directory.NewMemory(mostInMemory)
+		g.services.files = directory.NewMemory(fileCacheBytes)
 	}
 	o.Memory = g.services.files
-	if accept.Limited(s.conf.AcceptOptions.MaximumOutboundRate) > 0 {
+	if accept.RateLimit(s.conf.AcceptOptions.MaximumOutboundRate) > 0 {
 		o.Layout = http1.LayoutCloseLast
 	}
 	byPath := make(map[string]*directory.Handler) // Accept URIs that differ only in scheme or host share a handler.
-	s.site = func(a *conf.Accept) (httpsite.Site, error) {
+	s.newHandler = func(a *conf.Accept) (httpsite.Handler, error) {
 		o := o
 		o.Prefix = a.URI.Path
 		if h := byPath[o.Prefix]; h != nil {
@@ -262,8 +262,8 @@ func directoryResource(dir string, check func() error) missing.Resource {
 	return missing.Resource{Name: "the directory " + dir, Critical: true, Remedy: "make it a directory that the gateway can read", Open: check}
 }
 
-// mostInMemory is the size of the file cache in bytes, unless the memory limit requires a smaller one.
-const mostInMemory = 64 << 20
+// fileCacheBytes is the size of the file cache in bytes, unless the memory limit requires a smaller one.
+const fileCacheBytes = 64 << 20
 
 // buildBridge makes the route of the bridge pages, `/?.kr=NAME` on every authority
 // (protocol.md §1.9), from a directory. 'kzfast init' makes one.
@@ -279,7 +279,7 @@ func (g builder) buildBridge() (*front.Route, error) {
 	if err != nil {
 		return nil, fmt.Errorf("kz:bridge.directory: %w", err)
 	}
-	r := &front.Route{Route: session.Route{Name: "bridge", Path: "/"}, Site: h.BridgePages(), Origins: &origin.Policy{Open: true}}
+	r := &front.Route{Route: session.Route{Name: "bridge", Path: "/"}, Handler: h.BridgePages(), Origins: &origin.Policy{Open: true}}
 	g.traffic.ServiceOf[&r.Route] = nil
 	return r, nil
 }

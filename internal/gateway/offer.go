@@ -96,7 +96,7 @@ func (l *services) behind(balancer, target string) *service {
 func (l *services) endVerdict(balancer, target string) bool {
 	_, targets := l.members.Table.Survey()
 	isIll := func(p balance.Prospect) bool {
-		return p.Local && p.URI == target && p.Outcomes.Illness != balance.Active
+		return p.Local && p.URI == target && p.Outcomes.Condition != balance.Active
 	}
 	if !slices.ContainsFunc(targets[balancer], isIll) {
 		return false

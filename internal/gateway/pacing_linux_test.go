@@ -201,7 +201,7 @@ func TestHealthCheckWaitsForTheQueueOfAUnixSocket(t *testing.T) {
 	g := c.run(c.service(c.at, c.connects(at), "", ""))
 	time.Sleep(200 * time.Millisecond)
 	b.acceptEvery(0)
-	if c.observe(); appPool(g).Backends()[0].Figures().Probes[0] > 0 {
+	if c.observe(); appPool(g).Backends()[0].Summary().Probes[0] > 0 {
 		t.Error("a health check has failed")
 	}
 }

@@ -59,11 +59,11 @@ func (g hostNetwork) rejoin(changed bool) error {
 // whom an alarm notifies.
 func (g hostNetwork) reload() error {
 	switch {
-	case g.given.Reloads == nil:
+	case g.opts.Reloads == nil:
 		return errors.ErrUnsupported
 	case g.cfg.Changed() || process.ProgramChanged():
 		return errors.New("the configuration or the binary has changed on disk; run 'kzfast reload' to apply that too")
 	}
-	_, err := g.given.Reloads.Reload(false)
+	_, err := g.opts.Reloads.Reload(false)
 	return err
 }

@@ -54,7 +54,7 @@ func fullState(t *testing.T) []byte {
 	recorded.Fill("services", &l.ServiceRows, new(session.KeptMessage))
 	recorded.Fill("background", &b, nil)
 	for _, what := range columns.Registered() {
-		var list []session.Kept
+		var list []session.Snapshot
 		recorded.Fill("conversation", &list, nil)
 		recorded.Fill("what", what, new(session.KeptMessage))
 		list[0].What = what
@@ -100,7 +100,7 @@ func partsOf(t *testing.T, b []byte) (list []part) {
 		list = append(list, part{row, func(row reflect.Type) error { return columns.Into(from, reflect.New(reflect.SliceOf(row)).Interface()) }})
 	}
 	table(l.Streams, reflect.TypeFor[accept.KeptStream]())
-	table(l.Conversations, reflect.TypeFor[session.Kept]())
+	table(l.Conversations, reflect.TypeFor[session.Snapshot]())
 	table(l.Services, reflect.TypeFor[snapshot.ServiceState]())
 	whats := columns.Registered()
 	for _, c := range l.Conversations.Columns {

@@ -26,8 +26,8 @@ type Reload struct{ old, next *Gateway }
 // Prepare builds the generation of cfg, which writes to log and access. The caller must Commit or Discard it, and may
 // not prepare another or stop g before that.
 func (g *Gateway) Prepare(cfg *conf.Config, log *slog.Logger, access *logs.AccessLog) (*Reload, error) {
-	o := g.given
-	o.Logger, o.Access, o.Returned = log, access, ""
+	o := g.opts
+	o.Logger, o.Access, o.RollbackReason = log, access, ""
 	next, err := newGeneration(cfg, o, g)
 	if err != nil {
 		return nil, err
@@ -81,9 +81,9 @@ func (r *Reload) Commit(number int64) (*Gateway, error) {
 		r.Discard()
 		return nil, err
 	}
-	result.Number, result.From, result.To = number, g.given.Version, g.given.Version
-	g.tellReload(result)
-	g.bulletin.Started(g.process.Loaded, r.old.bulletin) // Scripts wait for the last line that this prints.
+	result.Number, result.From, result.To = number, g.opts.Version, g.opts.Version
+	g.reportReload(result)
+	g.bulletin.LogStarted(g.process.Loaded, r.old.bulletin) // Scripts wait for the last line that this prints.
 	return g, nil
 }
 
@@ -160,10 +160,10 @@ func (r *Reload) startNext() {
 	g.management.Reconfigure(g.views())
 }
 
-// tellReload reports the result of a reload or a binary upgrade to operators.
-func (g *Gateway) tellReload(r api.Reload) {
-	if r.Finish(); g.given.Returned != "" {
-		r = api.Reload{Number: r.Number, State: api.Refused, Text: g.given.Returned}
+// reportReload reports the result of a reload or a binary upgrade to operators.
+func (g *Gateway) reportReload(r api.Reload) {
+	if r.Finish(); g.opts.RollbackReason != "" {
+		r = api.Reload{Number: r.Number, State: api.Refused, Text: g.opts.RollbackReason}
 		g.NotReloaded(r.Text)
 	} else {
 		if n := g.cfg.Skipped; n > 0 {
@@ -171,7 +171,7 @@ func (g *Gateway) tellReload(r api.Reload) {
 		}
 		g.report.Reloaded(r.Text)
 	}
-	g.given.Reloaded(r)
+	g.opts.Reloaded(r)
 }
 
 // NotReloaded tells operators why a reload was refused.

@@ -386,7 +386,7 @@ func TestReloadDuringADNSOutageKeepsBackendAddresses(t *testing.T) {
 		"from a snapshot": func(t *testing.T, body string) {
 			old := wire.State{Format: int(formats.State.Writes), Background: encoded(t, &wire.Background{})}
 			old.Members.Names = known
-			startReloadingWith(t, body, Options{Before: encoded(t, &old), Commit: func() {}})
+			startReloadingWith(t, body, Options{Snapshot: encoded(t, &old), Commit: func() {}})
 		},
 	} {
 		t.Run(name, func(t *testing.T) {

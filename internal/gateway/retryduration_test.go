@@ -121,7 +121,7 @@ func TestProbeIntervalAloneChecksATCPBackendAndItsClientsAreHeld(t *testing.T) {
 	r := startReloading(t, fmt.Sprintf("<service><name>app</name><accept>tcp://%s</accept><connect>tcp://%s</connect><type>proxy</type>%s</service>",
 		at, backend.Listener.Addr(), options))
 	service := r.services.list[0]
-	eventually(t, "checks to pass", func() bool { return service.pool().Backends()[0].Figures().Probes[1] > 1 })
+	eventually(t, "checks to pass", func() bool { return service.pool().Backends()[0].Summary().Probes[1] > 1 })
 	listenAgain := backend.stopListening(t)
 	eventually(t, "the checks to find the outage", func() bool { return !service.isHealthy() })
 	reply, _ := chat(t, at, "a")
@@ -136,7 +136,7 @@ func TestProbeStatusDecidesWhatPasses(t *testing.T) {
 	options := properties(probesHealth, "<kz:connect.probe.status>300-399 503</kz:connect.probe.status>",
 		"<kz:connect.probe.interval>100 ms</kz:connect.probe.interval>")
 	g := start(t, httpProxyKind.xml("app", at, "a", options, backend.chatServer))
-	eventually(t, "503 to pass", func() bool { return g.services.list[0].pool().Backends()[0].Figures().Probes[1] > 1 })
+	eventually(t, "503 to pass", func() bool { return g.services.list[0].pool().Backends()[0].Summary().Probes[1] > 1 })
 	backend.healthy.Store(true)
 	g.wantTrouble(t, "back_end_down", "/health with 200")
 }

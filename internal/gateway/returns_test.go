@@ -31,7 +31,7 @@ func TestUpgradeAcceptsRelayedReturnsOnlyAfterRestoringSessions(t *testing.T) {
 	var beforeRestore error
 	old := wire.State{Format: int(formats.State.Writes), Background: encoded(t, &wire.Background{})}
 	startReloadingWith(t, "<cluster><name>relays</name><accept>tcp://"+clusterAddr+"</accept></cluster>",
-		Options{Before: encoded(t, &old), Commit: func() { beforeRestore = openRelay() }})
+		Options{Snapshot: encoded(t, &old), Commit: func() { beforeRestore = openRelay() }})
 	if beforeRestore == nil {
 		t.Error("a relay was accepted before the sessions were restored")
 	}

@@ -118,7 +118,7 @@ func TestReview(t *testing.T) {
 			}
 			old := &carried.Routes[0]
 			change := migration.CompareRules(old.Rules, now.services.catalog.RulesOf(now.services.catalog.ReplacementRoute(old)), carried.Realms, catalog.RealmsOf(now.cfg))
-			if got := change.CheckSession(&session.Kept{User: c.user, Origin: c.page}); got != c.want {
+			if got := change.CheckSession(&session.Snapshot{User: c.user, Origin: c.page}); got != c.want {
 				t.Errorf("%+v, want %+v", got, c.want)
 			}
 			if name == "nothing changed" && change != nil {
@@ -158,13 +158,13 @@ func TestSessionTimeoutAfterReload(t *testing.T) {
 			o.Client = new(looptest.Conn)
 			w.AcceptStream(&o, &session.Route{Service: (&login.Logins{}).WithTimeout(echo.New(echo.Options{}), c.before)}, session.Raw, new(clientlimit.Claim))
 			l.Advance(10 * time.Second)
-			var kept *session.Kept
+			var kept *session.Snapshot
 			for conversation := range w.All() {
-				kept, _ = w.Keep(conversation, p)
+				kept, _ = w.Snapshot(conversation, p)
 			}
 			next := &looptest.Loop[session.Transport]{Time: l.Time}
 			kept.What = looptest.Carried(t, kept.What)
-			kept.What.(*session.KeptStream).Continue(session.NewWorker(next, 0, 0), kept,
+			kept.What.(*session.StreamSnapshot).Continue(session.NewWorker(next, 0, 0), kept,
 				&session.Route{Service: (&login.Logins{}).WithTimeout(echo.New(echo.Options{}), c.now)}, p)
 			if c.left > 0 {
 				next.Advance(c.left - time.Second)
@@ -186,7 +186,7 @@ func TestSessionTimeoutAfterReload(t *testing.T) {
 func TestRateWithdrawn(t *testing.T) {
 	g := house{}.build(t)
 	restore := func(r wire.Route) *front.Route {
-		return g.migration.RestoreRoutes(&wire.State{Routes: []wire.Route{r}}).ForSession(new(session.Kept))
+		return g.migration.RestoreRoutes(&wire.State{Routes: []wire.Route{r}}).ForSession(new(session.Snapshot))
 	}
 	r := wire.Route{Service: "s", Accept: "ws://127.0.0.1:8001/s", Paced: true}
 	if next := restore(r); next.Options.Tune == nil {

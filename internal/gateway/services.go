@@ -66,8 +66,8 @@ func newServices(g *Gateway) *services {
 	}
 }
 
-// formerly returns the service that had that name in the previous configuration, or nil if it is gone.
-func (l *services) formerly(name string) *service {
+// byPreviousName returns the service that had that name in the previous configuration, or nil if it is gone.
+func (l *services) byPreviousName(name string) *service {
 	if s, known := l.renamed[name]; known {
 		return s
 	}
@@ -76,7 +76,7 @@ func (l *services) formerly(name string) *service {
 
 // newName returns the current name of a service of the previous configuration, or "" if it was removed.
 func (l *services) newName(name string) string {
-	if s := l.formerly(name); s != nil {
+	if s := l.byPreviousName(name); s != nil {
 		return s.conf.Name
 	}
 	return ""
@@ -97,8 +97,8 @@ func (l *services) drainable() []backenddrain.Backend {
 	return list
 }
 
-// closeOf closes all current sessions of s with 1001.
-func (l *services) closeOf(s *service) {
+// closeSessions closes all current sessions of s with 1001.
+func (l *services) closeSessions(s *service) {
 	session.CloseMatching(l.traffic.Sessions, wsproto.CodeGoingAway, func(w *session.Worker, c session.Session) bool {
 		a, open := w.About(c)
 		return open && l.traffic.ServiceOf[a.Route.Latest()] == s.conf
@@ -161,7 +161,7 @@ func (l *services) ConfigOf(r *session.Route) *conf.Service { return l.traffic.S
 
 // ConfigByPreviousName implements [catalog.Index].
 func (l *services) ConfigByPreviousName(name string) *conf.Service {
-	if s := l.formerly(name); s != nil {
+	if s := l.byPreviousName(name); s != nil {
 		return s.conf
 	}
 	return nil
@@ -169,14 +169,14 @@ func (l *services) ConfigByPreviousName(name string) *conf.Service {
 
 // A service is one running service element.
 type service struct {
-	conf      *conf.Service
-	ws        session.Service                             // ws is nil for balancers and HTTP services.
-	site      func(a *conf.Accept) (httpsite.Site, error) // This returns the HTTP handler for one accept URI. It is nil if there is none.
-	protocols []string                                    // protocols are the subprotocols that the service itself speaks.
-	pass      bool                                        // The service accepts any subprotocol that the client offers.
-	handshake session.HandshakeFunc                       // handshake is nil unless a backend responds to the handshakes of clients.
-	isCenter  bool                                        // The service's handler is the Command Center.
-	routes    []*front.Route
+	conf       *conf.Service
+	ws         session.Service                                // ws is nil for balancers and HTTP services.
+	newHandler func(a *conf.Accept) (httpsite.Handler, error) // This returns the HTTP handler for one accept URI. It is nil if there is none.
+	protocols  []string                                       // protocols are the subprotocols that the service itself speaks.
+	pass       bool                                           // The service accepts any subprotocol that the client offers.
+	handshake  session.HandshakeFunc                          // handshake is nil unless a backend responds to the handshakes of clients.
+	isCenter   bool                                           // The service's handler is the Command Center.
+	routes     []*front.Route
 
 	*serviceState
 	forwardAuth *front.ForwardAuth // forwardAuth is nil without kz:forward.auth.
@@ -291,8 +291,8 @@ func (p *presence) set(up bool, why cause) {
 	}
 }
 
-// takes updates the metrics of whether s takes clients, and attributes any change to why.
-func (s *service) takes(why cause) {
+// updatePresence updates the metrics of whether s takes clients, and attributes any change to why.
+func (s *service) updatePresence(why cause) {
 	drains := slices.ContainsFunc(s.routes, func(r *front.Route) bool { return r.Draining.Load() })
 	s.presence.set(!drains && !s.withdrawn.Load(), why)
 }

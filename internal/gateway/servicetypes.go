@@ -54,18 +54,18 @@ func makeBalancer(_ *Gateway, s *service) error {
 }
 
 func makeEcho(_ *Gateway, s *service) error {
-	s.ws, s.site = echo.New(echo.Options{Repeat: s.conf.Echo.Repeat}), always(echo.Site{})
+	s.ws, s.newHandler = echo.New(echo.Options{Repeat: s.conf.Echo.Repeat}), sameHandler(echo.HTTPHandler{})
 	return nil
 }
 
-// always returns a function that gives the same handler for every accept URI.
-func always(site httpsite.Site) func(*conf.Accept) (httpsite.Site, error) {
-	return func(*conf.Accept) (httpsite.Site, error) { return site, nil }
+// sameHandler returns a function that gives the same handler for every accept URI.
+func sameHandler(site httpsite.Handler) func(*conf.Accept) (httpsite.Handler, error) {
+	return func(*conf.Accept) (httpsite.Handler, error) { return site, nil }
 }
 
 func makeRedirect(_ *Gateway, s *service) error {
 	p := s.conf.Redirect
-	s.site = func(a *conf.Accept) (httpsite.Site, error) {
+	s.newHandler = func(a *conf.Accept) (httpsite.Handler, error) {
 		return httpredirect.New(httpredirect.Options{Location: p.Location, Status: p.Status, CacheControl: p.CacheControl, KeepPath: p.KeepPath, Accept: a.URI.Path, Host: a.URI.Host})
 	}
 	return nil
@@ -73,7 +73,7 @@ func makeRedirect(_ *Gateway, s *service) error {
 
 func makeFixedResponse(_ *Gateway, s *service) error {
 	p := s.conf.FixedResponse
-	s.site = always(httpresponse.New(p.Status, p.Content.Type, p.Content.Body))
+	s.newHandler = sameHandler(httpresponse.New(p.Status, p.Content.Type, p.Content.Body))
 	return nil
 }
 
@@ -191,7 +191,7 @@ func makeProxy(g *Gateway, s *service) error {
 		Strategy:   c.Proxy.ConnectStrategy, Prepared: c.Proxy.PreparedConnections,
 		Outage:   c.Proxy.Outage,
 		Failures: &s.failures, Outcomes: s.outcomes(),
-		Handover: c.Proxy.Handover, Wait: c.Proxy.HandoverWait, Memory: int(c.Proxy.HandoverMemory),
+		Handover: c.Proxy.Handover, Wait: c.Proxy.HandoverWait, ReplayBytes: int(c.Proxy.HandoverMemory),
 		Logger:   g.log.With("service", c.Name),
 		Upstream: upstreamOptions(s, g),
 		Request:  requestEdit(&c.Proxy.Headers),
@@ -218,12 +218,12 @@ func makeProxy(g *Gateway, s *service) error {
 			if t.HTTP, err = u.URL(); err != nil {
 				return err
 			}
-			t.Redirects, t.Elsewhere = c.ConnectOptions.MaximumRedirects, g.dial.Elsewhere(c)
+			t.Redirects, t.DialRedirect = c.ConnectOptions.MaximumRedirects, g.dial.RedirectDialer(c)
 		}
 		o.Targets = append(o.Targets, t)
 	}
 	if c.ConnectOptions.ProxyProtocol {
-		o.Head, o.RequestHead = dial.ProxyHead, dial.RequestHead
+		o.Preamble, o.RequestPreamble = dial.ProxyHead, dial.RequestHead
 	}
 	o.Forwarding = proxy.Forwarding{Client: c.ConnectOptions.ClientRequest, PublicHost: c.ConnectOptions.PublicHost, Hidden: hiddenCookies(c)}
 	o.Forwarding.RequestIDHeader, o.Forwarding.NoConventions = g.cfg.Gateway.RequestIDHeader, c.AcceptOptions.NoConventions
@@ -232,21 +232,21 @@ func makeProxy(g *Gateway, s *service) error {
 		s.protocols = []string{amqpProtocol, ""}
 	}
 	if c.Site != nil {
-		shareSite(&o, g.services.byConf[c.Site])
+		shareHTTPProxy(&o, g.services.byConf[c.Site])
 	}
 	p := proxy.New(o)
-	s.ws, s.site, s.run = p, always(p.Site()), p
-	if (o.Forwarding.Client || o.Strategy == mode.Immediate && o.Head == nil) && p.CanForwardHandshake() || o.Upstream.Cookie != nil {
+	s.ws, s.newHandler, s.run = p, sameHandler(p.HTTPHandler()), p
+	if (o.Forwarding.Client || o.Strategy == mode.Immediate && o.Preamble == nil) && p.CanForwardHandshake() || o.Upstream.Cookie != nil {
 		s.handshake = p.ForwardHandshake
 	}
 	return nil
 }
 
-// shareSite configures a proxy service to serve the WebSockets of an http.proxy, with the same upstream pool. Without
+// shareHTTPProxy configures a proxy service to serve the WebSockets of an http.proxy, with the same upstream pool. Without
 // kz:handover, it also takes that proxy's timeouts.
-func shareSite(o *proxy.Options, site *service) {
+func shareHTTPProxy(o *proxy.Options, site *service) {
 	p := site.conf.HTTPProxy
-	o.Site, o.Separate = site.run.(proxy.Site), p.SeparatesWebSockets()
+	o.HTTPProxy, o.Separate = site.run.(proxy.HTTPProxy), p.SeparatesWebSockets()
 	if o.Handover != mode.NoHandover {
 		return
 	}

@@ -74,8 +74,8 @@ func (s *shared) reportSendTimeout(peer netip.AddrPort) {
 	s.current.Load().refusals.AddSendTimeout(peer)
 }
 
-// relayReturns lets this member relay resume requests to the members that own their sessions.
-func (s *shared) relayReturns(g *Gateway) {
+// relayResumeRequests lets this member relay resume requests to the members that own their sessions.
+func (s *shared) relayResumeRequests(g *Gateway) {
 	if joined := g.members.Joined; joined != nil {
 		s.resumable.Owner = joined.Self().Instance
 		s.owners.Start(joined, g.process.Engine.Loop(0), login.NewVouchers(g.cfg.Cluster.Keys), g.before == nil)

@@ -84,7 +84,7 @@ func TestFullListenQueueIsNotSilence(t *testing.T) {
 		g := startReloadingWith(t, silenceTimeout+proxyNamed("app", "http.proxy", patientDial, "http://127.0.0.2:3000/")+
 			"<service><name>tcp</name><accept>tcp://"+tcpFront+"</accept><connect>tcp://127.0.0.2:3000</connect><type>proxy</type></service>", Options{Logger: log.Logger()})
 		halfOpen := openClients(t, tcpFront, 3)
-		eventually(t, "the TCP clients", func() bool { return g.services.byName["tcp"].pool().Backends()[0].Figures().Connections == 3 })
+		eventually(t, "the TCP clients", func() bool { return g.services.byName["tcp"].pool().Backends()[0].Summary().Connections == 3 })
 		var posts []func() string
 		for range 40 {
 			posts = append(posts, beginRequest(t, "POST", "/app/"))

@@ -69,7 +69,7 @@ func TestSlowBackEnd(t *testing.T) {
 							t.Error(err)
 							return
 						}
-						eventually(t, "the back end has answered", func() bool { return w.Figures().Connects[outage.OK] == 3 })
+						eventually(t, "the back end has answered", func() bool { return w.Summary().Connects[outage.OK] == 3 })
 						c.Close(1000, "")
 						return
 					}

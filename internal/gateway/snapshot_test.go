@@ -115,7 +115,7 @@ func TestSnapshotOfRestoredSnapshotIsTheSame(t *testing.T) {
 		}
 	}
 	fields := make(map[string]bool)
-	for _, root := range append(columns.Registered(), wire.State{}, wire.Loop{}, wire.Background{}, accept.KeptStream{}, session.Kept{}, snapshot.ServiceState{}) {
+	for _, root := range append(columns.Registered(), wire.State{}, wire.Loop{}, wire.Background{}, accept.KeptStream{}, session.Snapshot{}, snapshot.ServiceState{}) {
 		listFields(reflect.TypeOf(root), fields)
 	}
 	for _, name := range slices.Sorted(maps.Keys(fields)) {
@@ -149,7 +149,7 @@ func compareSample(t *testing.T, seed uint64, covered map[string]bool) {
 	c.same("background", wantSeen, gotSeen)
 	gotLoop.Tallies = matching(t, g.loop.Tallies, gotLoop.Tallies, func(k *session.KeptTally) any { return [...]any{k.Route, k.Carrier, k.Dialed} })
 	c.same("loop", &g.loop.Loop, &gotLoop.Loop)
-	conversations := matching(t, g.loop.SessionRows, gotLoop.SessionRows, func(k *session.Kept) any { return k.ID })
+	conversations := matching(t, g.loop.SessionRows, gotLoop.SessionRows, func(k *session.Snapshot) any { return k.ID })
 	c.same("conversations", &g.loop.SessionRows, &conversations)
 	services := matching(t, g.loop.ServiceRows, gotLoop.ServiceRows, func(k *snapshot.ServiceState) any { return k.Name })
 	c.same("services", &g.loop.ServiceRows, &services)
@@ -191,7 +191,7 @@ func matching[T any](t *testing.T, want, got []T, key func(*T) any) (list []T) {
 
 // restoreAndSnapshot restores a state as Start does, and takes the next snapshot before any loop has had a turn.
 func restoreAndSnapshot(t *testing.T, config string, before []byte) (*wire.State, *wire.Background, *snapshot.LoopState) {
-	g, err := New(load(t, config), Options{Logger: testLogger(t), Before: before})
+	g, err := New(load(t, config), Options{Logger: testLogger(t), Snapshot: before})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -97,7 +97,7 @@ func (g *generator) certificate() []byte {
 
 // conversation adds what as one of a service.
 func (g *generator) conversation(service string, by session.Carrier, what any) {
-	k := random[session.Kept](g.sample)
+	k := random[session.Snapshot](g.sample)
 	k.ID, k.Route, k.Carrier, k.What = uint32(len(g.loop.SessionRows)+1), g.routeOf(service), by, what
 	k.State, k.Arrival, k.Origin = session.StateOpen, k.Arrival%3, "https://"+k.Origin+".example"
 	k.Done = partlyRead(&k.Out)
@@ -118,8 +118,8 @@ func (g *generator) decoder(k *wsproto.KeptDecoder) {
 	}
 }
 
-func (g *generator) anyWebSocket(port netip.AddrPort) *websocket.KeptWebSocket {
-	k := random[websocket.KeptWebSocket](g.sample)
+func (g *generator) anyWebSocket(port netip.AddrPort) *websocket.WebSocketSnapshot {
+	k := random[websocket.WebSocketSnapshot](g.sample)
 	k.Throttle = nil
 	g.stream(&k.Transport, port)
 	g.decoder(k.Decoder)
@@ -129,7 +129,7 @@ func (g *generator) anyWebSocket(port netip.AddrPort) *websocket.KeptWebSocket {
 	return k
 }
 
-func (g *generator) webSocket(receiver any) *websocket.KeptWebSocket {
+func (g *generator) webSocket(receiver any) *websocket.WebSocketSnapshot {
 	k := g.anyWebSocket(g.web)
 	k.Receiver, k.Deflates, k.Mask, k.State = receiver, false, [4]byte{}, 0
 	k.In, k.Out, k.Done = session.Volume{}, session.Volume{}, session.Workload{}
@@ -148,7 +148,7 @@ func (g *generator) webSocket(receiver any) *websocket.KeptWebSocket {
 }
 
 // echoWebSocket is for a service that forwards no Close frame, so its answer is due as soon as the client's has come.
-func (g *generator) echoWebSocket(receiver any) *websocket.KeptWebSocket {
+func (g *generator) echoWebSocket(receiver any) *websocket.WebSocketSnapshot {
 	k := g.webSocket(receiver)
 	if c := k.Closing; c != nil && c.Own.Code == 0 {
 		c.Own = c.Peer
@@ -156,7 +156,7 @@ func (g *generator) echoWebSocket(receiver any) *websocket.KeptWebSocket {
 	return k
 }
 
-func (g *generator) dialedWebSocket() *websocket.KeptWebSocket {
+func (g *generator) dialedWebSocket() *websocket.WebSocketSnapshot {
 	k := g.anyWebSocket(netip.AddrPort{})
 	k.Heartbeat, k.Mover, k.Deflate, k.Extension, k.State = nil, "", nil, nil, k.State%2
 	k.Done = partlyRead(&k.Out)
@@ -166,8 +166,8 @@ func (g *generator) dialedWebSocket() *websocket.KeptWebSocket {
 	return k
 }
 
-func (g *generator) byteStream(port netip.AddrPort, receiver any) *session.KeptStream {
-	k := random[session.KeptStream](g.sample)
+func (g *generator) byteStream(port netip.AddrPort, receiver any) *session.StreamSnapshot {
+	k := random[session.StreamSnapshot](g.sample)
 	k.Throttle = nil
 	g.stream(&k.Transport, port)
 	if k.Receiver = receiver; k.Datagrams {
@@ -185,7 +185,7 @@ func (g *generator) byteStream(port netip.AddrPort, receiver any) *session.KeptS
 
 // udp adds a client by datagrams, whose backend is one too.
 func (g *generator) udp() {
-	near, far := &session.KeptStream{Datagrams: true}, &session.KeptStream{Datagrams: true}
+	near, far := &session.StreamSnapshot{Datagrams: true}, &session.StreamSnapshot{Datagrams: true}
 	far.In, far.Done = *random[session.Volume](g.sample), partlyRead(&far.Out)
 	near.Receiver = g.pair("udp", far)
 	client := random[datagrams.KeptClient](g.sample)
@@ -195,8 +195,8 @@ func (g *generator) udp() {
 	g.conversation("udp", session.Datagrams, near)
 }
 
-func (g *generator) dialedEmulated() *wseclient.KeptEmulated {
-	k := random[wseclient.KeptEmulated](g.sample)
+func (g *generator) dialedEmulated() *wseclient.EmulatedSnapshot {
+	k := random[wseclient.EmulatedSnapshot](g.sample)
 	k.State, k.Message = k.State%2, g.message()
 	g.wseDecoder(&k.Decoder)
 	g.stream(&k.Down.Transport, netip.AddrPort{})
@@ -230,23 +230,23 @@ func (g *generator) outlet(k *emulation.KeptOutlet) {
 	k.Waits, k.Expected = 0, false
 }
 
-func (g *generator) request(k *session.KeptRequest) {
+func (g *generator) request(k *session.RequestSnapshot) {
 	g.stream(&k.Stream, g.web)
 	if k.CORS, k.Renewed = g.fields(), g.fields(); !k.Recorded {
 		k.Method, k.Path, k.Agent, k.User, k.Access = "", "", "", "", session.Access{}
 	}
 }
 
-func (g *generator) events(receiver any) *emulation.KeptEvents {
-	k := random[emulation.KeptEvents](g.sample)
+func (g *generator) events(receiver any) *emulation.EventsSnapshot {
+	k := random[emulation.EventsSnapshot](g.sample)
 	k.Receiver, k.Partial, k.Cut = receiver, g.message(), []byte("€")[:2]
 	g.outlet(&k.Outlet)
 	g.change(&k.Outlet.High) // by its service
 	return k
 }
 
-func (g *generator) emulated(receiver any) *emulation.KeptEmulated {
-	k := random[emulation.KeptEmulated](g.sample)
+func (g *generator) emulated(receiver any) *emulation.EmulatedSnapshot {
+	k := random[emulation.EmulatedSnapshot](g.sample)
 	k.Receiver, k.Partial = receiver, g.message()
 	if g.outlet(&k.Outlet); receiver != nil {
 		g.change(&k.Outlet.High) // by its service
@@ -262,8 +262,8 @@ func (g *generator) emulated(receiver any) *emulation.KeptEmulated {
 	return k
 }
 
-func (g *generator) relay(backEnd string) *front.KeptRelay {
-	k := random[front.KeptRelay](g.sample)
+func (g *generator) relay(backEnd string) *front.RelaySnapshot {
+	k := random[front.RelaySnapshot](g.sample)
 	k.Throttle = nil
 	var cursor wsproto.Cursor
 	cursor.Skip([]byte{0x82, 126, 1, 0, 0}[:g.IntN(6)])
@@ -279,8 +279,8 @@ func (g *generator) relay(backEnd string) *front.KeptRelay {
 }
 
 // visit is a request in flight.
-func (g *generator) visit(visitor any) *front.KeptVisit {
-	k := random[front.KeptVisit](g.sample)
+func (g *generator) visit(visitor any) *front.RequestContextSnapshot {
+	k := random[front.RequestContextSnapshot](g.sample)
 	k.Visitor, k.Chunked = visitor, !k.Unframed && (k.Chunked || k.Encoding != nil)
 	if k.Unframed { // a compressed response is always chunked
 		k.Encoding = nil
@@ -289,8 +289,8 @@ func (g *generator) visit(visitor any) *front.KeptVisit {
 	return k
 }
 
-func (g *generator) proxiedRequest(connected bool) *httpproxy.KeptRequest {
-	k := random[httpproxy.KeptRequest](g.sample)
+func (g *generator) proxiedRequest(connected bool) *httpproxy.RequestSnapshot {
+	k := random[httpproxy.RequestSnapshot](g.sample)
 	k.BackEnd, k.Redirect = g.backEndAt("http"), g.backEndAt("http")+k.Redirect
 	k.QueuedAt = g.began.Add(-k.Queued)
 	if connected {
@@ -305,13 +305,13 @@ func (g *generator) proxiedRequest(connected bool) *httpproxy.KeptRequest {
 	return k
 }
 
-func (g *generator) download() *download.KeptDownload {
+func (g *generator) download() *download.DownloadSnapshot {
 	f, err := os.Open(os.DevNull)
 	if err != nil {
 		g.t.Fatal(err)
 	}
 	defer f.Close()
-	k := random[download.KeptDownload](g.sample)
+	k := random[download.DownloadSnapshot](g.sample)
 	k.FD = inherit.Copy(f)
 	return k
 }
@@ -327,14 +327,14 @@ func (g *generator) life(inner any) any {
 	return k
 }
 
-func (g *generator) pair(scheme string, far any) *proxy.KeptPair {
-	k := random[proxy.KeptPair](g.sample)
+func (g *generator) pair(scheme string, far any) *proxy.PairSnapshot {
+	k := random[proxy.PairSnapshot](g.sample)
 	g.fitPair(k, scheme, far)
 	k.Left = nil
 	return k
 }
 
-func (g *generator) fitPair(k *proxy.KeptPair, scheme string, far any) {
+func (g *generator) fitPair(k *proxy.PairSnapshot, scheme string, far any) {
 	k.Far, k.BackEnd, k.Dialing, k.Closing = far, g.backEndAt(scheme), true, false
 	if scheme == "tcp" { // the pair of a TCP client always has one
 		k.Stream = random[proxy.StreamSnapshot](g.sample)
@@ -361,7 +361,7 @@ func (g *generator) fitPair(k *proxy.KeptPair, scheme string, far any) {
 }
 
 // closingPair has let its backend go.
-func (g *generator) closingPair() *proxy.KeptPair {
+func (g *generator) closingPair() *proxy.PairSnapshot {
 	k := g.pair("ws", nil)
 	k.BackEnd, k.Dialing, k.Closing, k.Trip = "", false, true, nil
 	k.RelayedTo, k.Asked, k.Close = netip.AddrPort{}, false, nil
@@ -369,8 +369,8 @@ func (g *generator) closingPair() *proxy.KeptPair {
 }
 
 // travellingPair is between two backends, and dials the next one.
-func (g *generator) travellingPair() *proxy.KeptPair {
-	k := g.pair("ws", &websocket.KeptWebSocket{Transport: -1})
+func (g *generator) travellingPair() *proxy.PairSnapshot {
+	k := g.pair("ws", &websocket.WebSocketSnapshot{Transport: -1})
 	k.Trip, k.BackEnd, k.RelayedTo = random[proxy.HandoverSnapshot](g.sample), "", netip.AddrPort{}
 	k.Trip.Travels, k.Trip.Moved, k.Trip.NoToken = true, true, false
 	k.Trip.QueuedAt = g.began.Add(-k.Trip.Since)
@@ -397,11 +397,11 @@ func (g *generator) outage(list []outage.KeptBackEnd, uri string) {
 	}
 }
 
-func (g *generator) proxyLoop() *proxy.KeptLoop {
-	k, uri := random[proxy.KeptLoop](g.sample), g.backEndAt("tcp")
+func (g *generator) proxyLoop() *proxy.LoopSnapshot {
+	k, uri := random[proxy.LoopSnapshot](g.sample), g.backEndAt("tcp")
 	gone := &k.Leaving[0]
 	g.fitPair(gone, "tcp", g.byteStream(netip.AddrPort{}, nil))
-	gone.Left, gone.Close, gone.Asked = random[proxy.KeptLeaver](g.sample), nil, false
+	gone.Left, gone.Close, gone.Asked = random[proxy.LeaverSnapshot](g.sample), nil, false
 	if gone.Left.Service, gone.Left.Accept = "tcp", "tcp://"+g.raw.String(); !gone.Left.HasBye {
 		gone.Left.Code, gone.Left.Reason = 0, ""
 	}
@@ -441,7 +441,7 @@ func (g *generator) subscriber(feed *broadcast.KeptLoop) *broadcast.KeptSubscrib
 }
 
 // carried adds the client of a tunnel, as a joint to a socket.
-func (g *generator) carried(k *engine.KeptCarried) {
+func (g *generator) carried(k *engine.CarriedSnapshot) {
 	var socket, conn int
 	g.stream(&socket, netip.AddrPort{})
 	k.FD = -2 - len(g.streams)
@@ -529,7 +529,7 @@ func (g *generator) all() {
 	g.conversation("balancer", session.Relays, g.relay(""))
 	l.SessionRows[len(l.SessionRows)-1].State = session.State(g.IntN(2))
 	g.conversation("http", session.Requests, g.relay(g.backEndAt("http")))
-	for _, visitor := range []any{g.proxiedRequest(true), g.proxiedRequest(false), g.download(), random[directory.KeptSending](g.sample)} {
+	for _, visitor := range []any{g.proxiedRequest(true), g.proxiedRequest(false), g.download(), random[directory.SendingSnapshot](g.sample)} {
 		g.conversation("http", session.Requests, g.visit(visitor))
 	}
 	g.conversation("ws", session.WebSockets, g.resumableSocket())

@@ -18,7 +18,7 @@ import (
 	"github.com/kzfast/kzfast/internal/util/resolver"
 )
 
-// Launch builds and starts the gateway of cfg. With a snapshot in [Options.Before], that restores the old process's clients.
+// Launch builds and starts the gateway of cfg. With a snapshot in [Options.Snapshot], that restores the old process's clients.
 func Launch(ctx context.Context, cfg *conf.Config, o Options) (*Gateway, error) {
 	g, err := New(cfg, o)
 	if err != nil {
@@ -37,7 +37,7 @@ func (g *Gateway) Start(ctx context.Context) (err error) {
 			_ = g.stop(ctx)
 		}
 	}()
-	g.bulletin.Starts(g.given.Version)
+	g.bulletin.LogStarting(g.opts.Version)
 	if err = g.startLoops(); err != nil {
 		return err
 	}
@@ -45,18 +45,18 @@ func (g *Gateway) Start(ctx context.Context) (err error) {
 	if err = g.joinCluster(ctx); err != nil {
 		return err
 	}
-	g.shared.relayReturns(g)
+	g.shared.relayResumeRequests(g)
 	if err = g.listen(); err != nil {
 		return err
 	}
-	if err = g.administer(); err != nil { // This precedes the services, some of which expose the admin API.
+	if err = g.startAdmin(); err != nil { // This precedes the services, some of which expose the admin API.
 		return err
 	}
 	g.startServices()
-	g.disown()
+	g.finishUpgrade()
 	g.backendDrains.Start()
-	g.bulletin.Bound("bound")
-	g.bulletin.Started(g.process.Loaded, nil)
+	g.bulletin.LogBound("bound")
+	g.bulletin.LogStarted(g.process.Loaded, nil)
 	g.members.Listing.Print()
 	if all, clients, ctx := g.members.Joined, g.logins.Clients, g.lifetime.Ctx; all != nil && clients != nil {
 		g.lifetime.Go(func() { clients.Run(ctx, all) })
@@ -70,7 +70,7 @@ func (g *Gateway) Start(ctx context.Context) (err error) {
 // startServices has the services connect to their backends, and tells the other members of them.
 func (g *Gateway) startServices() {
 	for _, s := range g.services.list {
-		s.takes(byProcess)
+		s.updatePresence(byProcess)
 		s.start()
 	}
 	g.tunnels.Start()
@@ -156,7 +156,7 @@ func (g *Gateway) frontOptions() *front.Options {
 		Holding:       g.listeners.Holds,
 		ResetOnExit:   accept.ResetOnExit,
 		Refused:       g.refusals.Add,
-		Served:        report.AccessLog{Log: g.given.Access}.Served(),
+		Served:        report.AccessLog{Log: g.opts.Access}.Served(),
 		Arrived:       g.members.Arrived,
 		Logger:        g.log,
 	}
@@ -164,7 +164,7 @@ func (g *Gateway) frontOptions() *front.Options {
 
 // configure points the callbacks and timeouts of a worker at this generation.
 func (g *Gateway) configure(w *front.Worker) {
-	w.MoveTo, w.Ended, w.CutOff = g.listeners.Move, report.AccessLog{Log: g.given.Access}.Ended(), g.refusals.AddCutoff
+	w.MoveTo, w.Ended, w.OnCutoff = g.listeners.Move, report.AccessLog{Log: g.opts.Access}.Ended(), g.refusals.AddCutoff
 	w.CloseTimeout, w.FindOwners = g.cfg.Gateway.CloseTimeout, accept.Reassessment{Listeners: g.listeners}.OwnerFinder(g.refusals.RouteOf)
 }
 
@@ -202,7 +202,7 @@ func (g *Gateway) joinCluster(ctx context.Context) error {
 	balancers := 0
 	for _, s := range g.services.list {
 		if s.conf.Type == "balancer" {
-			g.report.Say("Finished  HttpBalancerService.init()")
+			g.report.Infof("Finished  HttpBalancerService.init()")
 			if balancers++; balancers <= maxListings {
 				g.members.Listing.Print()
 			}
@@ -216,7 +216,7 @@ func (g *Gateway) joinCluster(ctx context.Context) error {
 func (g *Gateway) listen() error {
 	if g.before != nil {
 		err := cmp.Or(g.listeners.Reserve(), g.management.CheckListenAddresses())
-		if err != nil && (g.given.CanReturn == nil || g.given.CanReturn()) {
+		if err != nil && (g.opts.CanRollBack == nil || g.opts.CanRollBack()) {
 			return err
 		}
 	}
@@ -235,6 +235,6 @@ func (g *Gateway) listen() error {
 		return err
 	}
 	g.listeners.Engine.Disown()
-	accept.RetryUnopened(g.listeners, g.given.Missing)
+	accept.RetryUnopened(g.listeners, g.opts.Missing)
 	return nil
 }

@@ -33,11 +33,11 @@ func (g *Gateway) Addrs() []string { return g.listeners.Addrs() }
 // stopped, or when ctx ends.
 func (g *Gateway) Stop(ctx context.Context) error {
 	if g.bulletin.Stopping.IsZero() {
-		g.bulletin.Stops()
-		g.bulletin.StopsServices()
+		g.bulletin.LogStopping()
+		g.bulletin.LogStoppingServices()
 	}
 	err := g.stop(ctx)
-	g.bulletin.Stopped()
+	g.bulletin.LogStopped()
 	return err
 }
 
@@ -64,7 +64,7 @@ func (g *Gateway) stop(ctx context.Context) error {
 		errs = append(errs, e.Stop(ctx))
 	}
 	if !g.bulletin.Stopping.IsZero() {
-		g.bulletin.StoppedServices()
+		g.bulletin.LogStoppedServices()
 	}
 	if g.members.Joined != nil {
 		g.members.Leave(ctx)

@@ -26,7 +26,7 @@ import (
 
 func (g *Gateway) forDryRun() *dryrun.Generation {
 	return &dryrun.Generation{
-		Config: g.cfg, Release: g.given.Version, Services: g.services.catalog, Listeners: g.listeners, Workers: g.traffic.Sessions,
+		Config: g.cfg, Release: g.opts.Version, Services: g.services.catalog, Listeners: g.listeners, Workers: g.traffic.Sessions,
 		Tunnels: g.tunnels, Certificates: g.stores.Keys, ClusterPort: members.Port{Members: g.members},
 	}
 }
@@ -75,7 +75,7 @@ func (g *Gateway) Upgrade(ctx context.Context, number int64, next *dryrun.Plan, 
 		Config: g.cfg, Workers: g.traffic.Sessions, Cluster: g.members.Joined, ACME: g.acme, Management: g.management,
 		Next: next, Changes: dryrun.CompareRoutes(g.forDryRun(), next, catalog.RealmsOf(g.cfg)), SaveComponents: g.saveComponents,
 	}
-	header := &wire.State{Release: g.given.Version, Previous: g.cfg.Snapshot(g.stores.Contents()), Number: number, Realms: catalog.RealmsOf(g.cfg)}
+	header := &wire.State{Release: g.opts.Version, Previous: g.cfg.Snapshot(g.stores.Contents()), Number: number, Realms: catalog.RealmsOf(g.cfg)}
 	return upgrade.Run(ctx, g.forUpgrade(), o, header, exec)
 }
 
@@ -86,19 +86,19 @@ func (g *Gateway) restoreConnections() {
 	}
 	o := upgrade.RestoreOptions{Migration: g.migration, InheritFailures: g.services.inheritFailures}
 	o.Commit = func() {
-		g.given.Commit()
+		g.opts.Commit()
 		g.committed = true
 	}
 	result, ok := upgrade.Restore(g.forUpgrade(), o, g.before)
 	if ok {
-		result.To = g.given.Version
-		g.tellReload(result)
+		result.To = g.opts.Version
+		g.reportReload(result)
 	}
 }
 
-// disown completes an upgrade in the new process: it restores the last components, and closes the inherited sockets that
+// finishUpgrade completes an upgrade in the new process: it restores the last components, and closes the inherited sockets that
 // are unused.
-func (g *Gateway) disown() {
+func (g *Gateway) finishUpgrade() {
 	s := g.before
 	if s == nil {
 		return
@@ -125,5 +125,5 @@ func awaitPrivilege(g *Gateway) {
 		}
 		return fmt.Errorf("port %d is open, but the next start could not open it", blocked[i].Port)
 	}
-	g.given.Missing.Open(g.lifetime.Ctx, missing.Resource{Name: "the capability for ports below 1024", Remedy: process.SetcapHint(program), Open: check})
+	g.opts.Missing.Open(g.lifetime.Ctx, missing.Resource{Name: "the capability for ports below 1024", Remedy: process.SetcapHint(program), Open: check})
 }

@@ -32,8 +32,8 @@ func TestProbeLooksLikeAClient(t *testing.T) {
 		service = strings.Replace(service, "<connect-options>", "<accept-options><http.bind>"+freeport.At(t, "127.0.0.1")+"</http.bind></accept-options><connect-options>", 1)
 		g := start(t, "<service><name>shop</name>"+service+"<kz:connect.host>public</kz:connect.host></connect-options></service>")
 		b := g.services.list[0].upstreams()[0]
-		eventually(t, "a probe has ended", func() bool { return b.Figures().Probes != [2]uint64{} })
-		if f := b.Figures(); !f.Up {
+		eventually(t, "a probe has ended", func() bool { return b.Summary().Probes != [2]uint64{} })
+		if f := b.Summary(); !f.Up {
 			t.Errorf("%s: %s", f.URI, f.Error)
 		}
 	}

@@ -78,11 +78,11 @@ type Conn struct {
 	keepalive     keepalive
 
 	// Receiving side.
-	partial *buffers.Buffer // an incomplete frame, or nil
-	heading http2.Header    // the HEADERS frame that awaits CONTINUATION; its Stream is 0 if there is none
-	block   []byte          // the incomplete header block
-	fields  http2.Decoder
-	spent   int // bytes of the connection's window that no WINDOW_UPDATE has returned yet
+	partial        *buffers.Buffer // an incomplete frame, or nil
+	partialHeaders http2.Header    // the HEADERS frame that awaits CONTINUATION; its Stream is 0 if there is none
+	block          []byte          // the incomplete header block
+	fields         http2.Decoder
+	recvUsed       int // bytes of the connection's window that no WINDOW_UPDATE has returned yet
 
 	dialed     time.Time
 	handshake  time.Duration // from the dial to the server's SETTINGS
@@ -90,7 +90,7 @@ type Conn struct {
 
 	hasSettings bool // the server's first SETTINGS frame has arrived
 	isConnected bool // the handler's Connected has been called
-	isLeaving   bool // no further call may begin
+	isDraining  bool // no further call may begin
 	isClosed    bool
 }
 
@@ -130,7 +130,7 @@ func (c *Conn) EndCall() (isReusable bool) {
 		c.send(http2.AppendWord(c.frames(), http2.ResetStream, k.id, uint32(http2.Cancel)))
 	}
 	c.dropCall()
-	return !c.isLeaving && !c.keepalive.isUnanswered() && c.nextID <= maxStreamID && !c.Transport.Over()
+	return !c.isDraining && !c.keepalive.isUnanswered() && c.nextID <= maxStreamID && !c.Transport.Congested()
 }
 
 func (c *Conn) dropCall() {
@@ -171,7 +171,7 @@ func (c *Conn) goAway(code http2.Code) {
 }
 
 func (c *Conn) markClosed() {
-	c.isLeaving, c.isClosed = true, true
+	c.isDraining, c.isClosed = true, true
 	c.keepalive.stop()
 	c.dropCall()
 }

@@ -55,8 +55,8 @@ func TestRequestWaitsForBothWindows(t *testing.T) {
 	r.wantFrames("SETTINGS", "DATA 1 5")
 	r.server.WriteWindowUpdate(1, 1<<20)
 	r.wantFrames("DATA 1 16375", "DATA 1 16375", "DATA 1 16375", "DATA 1 16375", "DATA 1 20")
-	if r.wantEvents(); !r.Over() || r.Pending() != 70000-65535 {
-		t.Errorf("over: %v, with %d bytes", r.Over(), r.Pending())
+	if r.wantEvents(); !r.Congested() || r.Pending() != 70000-65535 {
+		t.Errorf("over: %v, with %d bytes", r.Congested(), r.Pending())
 	}
 	r.server.WriteWindowUpdate(0, 1<<20)
 	r.wantFrames("DATA 1 4465 end")
@@ -88,7 +88,7 @@ func TestPausedResponseKeepsItsWindowShut(t *testing.T) {
 func TestConnectionWindowIsReturned(t *testing.T) {
 	r := newCall(t)
 	r.EndCall()
-	r.spent = http2.MaxWindow / 2
+	r.recvUsed = http2.MaxWindow / 2
 	r.server.WriteData(1, false, []byte{1})
 	r.wantFrames("RST_STREAM 1 CANCEL", "WINDOW_UPDATE 0 1073741824")
 }

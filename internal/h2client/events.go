@@ -38,7 +38,7 @@ func (e events) EOF() { e.c.end(io.EOF) }
 func (e events) Closed(err error) { e.c.end(err) }
 
 func (e events) Drained() {
-	if !e.c.Over() {
+	if !e.c.Congested() {
 		e.c.h.Drained()
 	}
 }
@@ -73,7 +73,7 @@ func (c *Conn) notify() {
 	}
 	switch {
 	case c.isClosed:
-	case k.isReset && k.code == http2.RefusedStream, c.isLeaving && k.id == 0:
+	case k.isReset && k.code == http2.RefusedStream, c.isDraining && k.id == 0:
 		c.end(ErrGoAway)
 	case k.isReset && !k.isComplete:
 		c.h.StreamReset(k.code)
@@ -90,7 +90,7 @@ func (c *Conn) notify() {
 // end closes the connection. The handler receives the buffered part of the response, and then Refused or Closed.
 func (c *Conn) end(err error) {
 	k := &c.call
-	c.isLeaving = true
+	c.isDraining = true
 	c.deliverAll()
 	h, isRefused, replay := c.h, k.isReset && k.code == http2.RefusedStream, k.replay
 	c.h, k.replay = ignore{}, nil

@@ -87,7 +87,7 @@ func (c *Conn) onFrame(h http2.Header, p []byte) error {
 func (c *Conn) checkStream(h http2.Header) error {
 	isForConn := h.Type == http2.Settings || h.Type == http2.Ping || h.Type == http2.GoAway
 	switch {
-	case (c.heading.Stream != 0) != (h.Type == http2.Continuation), c.heading.Stream != 0 && h.Stream != c.heading.Stream:
+	case (c.partialHeaders.Stream != 0) != (h.Type == http2.Continuation), c.partialHeaders.Stream != 0 && h.Stream != c.partialHeaders.Stream:
 		return protocolError("a header block is interrupted")
 	case h.Type > http2.Continuation, h.Type == http2.Priority, h.Type == http2.WindowUpdate && h.Stream == 0:
 	case isForConn != (h.Stream == 0):
@@ -106,7 +106,7 @@ func (c *Conn) onHeaders(h http2.Header, p []byte) (err error) {
 		if h.Has(http2.EndHeaders) {
 			return c.onHeaderBlock(h, p)
 		}
-		c.heading = h
+		c.partialHeaders = h
 	}
 	if c.block = append(c.block, p...); len(c.block) > 2*maxHead {
 		return http2.Error{Code: http2.EnhanceYourCalm, Text: "a header block without end"}
@@ -114,8 +114,8 @@ func (c *Conn) onHeaders(h http2.Header, p []byte) (err error) {
 	if !h.Has(http2.EndHeaders) {
 		return nil
 	}
-	first, block := c.heading, c.block
-	c.heading, c.block = http2.Header{}, nil
+	first, block := c.partialHeaders, c.block
+	c.partialHeaders, c.block = http2.Header{}, nil
 	return c.onHeaderBlock(first, block)
 }
 
@@ -187,7 +187,7 @@ func (c *Conn) onGoAway(p []byte) error {
 	if len(p) < 8 {
 		return errFrameSize
 	}
-	c.isLeaving = true
+	c.isDraining = true
 	if last := binary.BigEndian.Uint32(p) & maxStreamID; c.call.id > last {
 		c.call.reset(http2.RefusedStream)
 	}

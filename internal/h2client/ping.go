@@ -34,7 +34,7 @@ func (c *Conn) onPing(h http2.Header, p []byte) error {
 	c.sendAck()
 	c.ack.payload, c.ack.isDue = [8]byte(p), true
 	switch {
-	case c.call.id == 0, c.isLeaving: // a server that is shutting down waits for the acknowledgment
+	case c.call.id == 0, c.isDraining: // a server that is shutting down waits for the acknowledgment
 		c.sendAck()
 	case !c.ack.hasTimer:
 		c.ack.hasTimer = true

@@ -58,8 +58,8 @@ func (c *Conn) Lend(p []byte) { c.Write(p) }
 // Pending implements [session.Transport].
 func (c *Conn) Pending() int { return c.call.queue.Len() + c.Transport.Pending() }
 
-// Over implements [session.Transport].
-func (c *Conn) Over() bool { return c.call.queue.Len() > 0 || c.Transport.Over() }
+// Congested implements [session.Transport].
+func (c *Conn) Congested() bool { return c.call.queue.Len() > 0 || c.Transport.Congested() }
 
 // beginCall opens a stream for the request at the front of p. It appends the request's header block to out, and also
 // returns the part of p after the head.
@@ -127,7 +127,7 @@ func (c *Conn) sendQueued() {
 	out, n := c.appendData(c.frames(), k.queue.Bytes(), k.body.Done())
 	k.queue.Next(n)
 	c.send(out)
-	if !c.Over() {
+	if !c.Congested() {
 		c.h.Drained()
 	}
 }

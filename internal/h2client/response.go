@@ -79,9 +79,9 @@ func (c *Conn) onData(h http2.Header, p []byte) error {
 	if err != nil {
 		return err
 	}
-	if c.spent += h.Length; c.spent > http2.MaxWindow/2 {
-		c.send(http2.AppendWord(c.frames(), http2.WindowUpdate, 0, uint32(c.spent)))
-		c.spent = 0
+	if c.recvUsed += h.Length; c.recvUsed > http2.MaxWindow/2 {
+		c.send(http2.AppendWord(c.frames(), http2.WindowUpdate, 0, uint32(c.recvUsed)))
+		c.recvUsed = 0
 	}
 	k := &c.call
 	switch {
@@ -97,15 +97,15 @@ func (c *Conn) onData(h http2.Header, p []byte) error {
 		}
 	}
 	k.recv.used += h.Length
-	k.appendContent(p)
+	k.appendBody(p)
 	if h.Has(http2.EndStream) {
 		return k.complete(nil)
 	}
 	return nil
 }
 
-// appendContent adds p to the open chunk, so that the DATA frames of one read reach the client as one chunk.
-func (r *response) appendContent(p []byte) {
+// appendBody adds p to the open chunk, so that the DATA frames of one read reach the client as one chunk.
+func (r *response) appendBody(p []byte) {
 	if len(p) == 0 {
 		return
 	}

@@ -24,7 +24,7 @@ func (c *Conn) isCongested() bool { return c.queued > queueBudget }
 // the handler may drop messages at that length.
 func (s *Stream) highWaterMark() int {
 	if s.c.isCongested() {
-		return cmp.Or(s.highWater, mostContent/2)
+		return cmp.Or(s.highWater, maxDataPayload/2)
 	}
 	return cmp.Or(s.highWater, defaultHighWater)
 }
@@ -32,7 +32,7 @@ func (s *Stream) highWaterMark() int {
 // WriteSize implements [session.Transport].
 func (s *Stream) WriteSize() int {
 	if s.c.isCongested() {
-		return mostContent
+		return maxDataPayload
 	}
 	return math.MaxInt
 }

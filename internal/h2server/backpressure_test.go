@@ -20,7 +20,7 @@ func TestSlowClientMayOpenEveryStream(t *testing.T) {
 			written := make(map[uint32]int)
 			r := newRig(t, func(h *served) {
 				h.Write([]byte("HTTP/1.1 200 OK\r\n\r\n"))
-				for !h.Over() {
+				for !h.Congested() {
 					n := tt.writeSize(h.Stream)
 					h.Write(make([]byte, n))
 					written[h.id] += n
@@ -50,7 +50,7 @@ func TestOwnHighWaterMarkHoldsUntilStreamsAreRefused(t *testing.T) {
 	r := newRig(t, func(h *served) {
 		h.SetHighWater(size)
 		h.Write([]byte("HTTP/1.1 200 OK\r\n\r\n"))
-		if h.Write(make([]byte, size)); h.Over() {
+		if h.Write(make([]byte, size)); h.Congested() {
 			t.Errorf("stream %d is over below its own mark", h.id)
 		}
 	})

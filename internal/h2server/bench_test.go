@@ -25,7 +25,7 @@ func (p *page) Closed(error) {}
 func BenchmarkRequest(b *testing.B) {
 	loop, conn := new(looptest.Loop[session.Transport]), new(looptest.Conn)
 	text := fmt.Appendf(nil, "HTTP/1.1 200 OK\r\nDate: Thu, 01 Jan 1970 00:00:00 GMT\r\nContent-Type: text/html\r\nContent-Length: 2000\r\n\r\n%s", repeat(2000))
-	c := NewWorker(loop).Open(conn, &Options{Head: 64 << 10, Idle: 1, Open: func(s *Stream) session.Handler { return &page{s, text} }})
+	c := NewWorker(loop).Open(conn, &Options{MaxHeadBytes: 64 << 10, IdleTimeout: 1, Open: func(s *Stream) session.Handler { return &page{s, text} }})
 	first := []byte{0x82, 0x87, 0x44, 2, '/', 'a', 0x41, 1, 'h', 0x40, 3, 'x', '-', 'a', 1, 'b'}
 	c.Data(append(append([]byte(http2.Preface), http2.AppendSettings(nil, http2.Setting{ID: http2.InitialWindowSize, Value: http2.MaxWindow})...),
 		append(http2.Header{Length: len(first), Type: http2.Headers, Flags: http2.EndHeaders | http2.EndStream, Stream: 1}.Append(nil), first...)...))

@@ -75,7 +75,7 @@ func (c *Conn) Data(p []byte) {
 	if c.ended {
 		return
 	}
-	c.w.busy = c
+	c.w.currentConn = c
 	defer c.settle()
 	if c.in != nil {
 		p = buffers.Append(c.in, p).B
@@ -153,21 +153,21 @@ func (c *Conn) stream(number uint32) *Stream {
 
 // EOF implements [session.Handler]. Without a client that reads no stream can go on.
 func (c *Conn) EOF() {
-	c.w.busy = c
+	c.w.currentConn = c
 	defer c.settle()
 	c.end(io.EOF)
 }
 
 // Closed implements [session.Handler].
 func (c *Conn) Closed(err error) {
-	c.w.busy = c
+	c.w.currentConn = c
 	defer c.settle()
 	c.end(err)
 }
 
 // Drained implements [session.Handler].
 func (c *Conn) Drained() {
-	c.w.busy = c
+	c.w.currentConn = c
 	defer c.settle()
 	if c.full {
 		c.full = false
@@ -186,8 +186,8 @@ func (c *Conn) fail(err error) {
 }
 
 func (c *Conn) report(err error) {
-	if c.options.Broken != nil {
-		c.options.Broken(c.t, err)
+	if c.options.OnError != nil {
+		c.options.OnError(c.t, err)
 	}
 }
 
@@ -198,8 +198,8 @@ func (c *Conn) end(err error) {
 	}
 	c.flush()
 	c.ended = true
-	delete(c.w.staying, c)
-	delete(c.w.leaving, c)
+	delete(c.w.activeConns, c)
+	delete(c.w.drainingConns, c)
 	c.w.count.Add(-1)
 	c.speaks()
 	c.release()
@@ -216,8 +216,8 @@ const maxBacklog = 256 << 10
 
 // buffer is where frames are written to; wrote has them sent.
 func (c *Conn) buffer() []byte {
-	if c.w.busy != c {
-		return c.w.alone[:0]
+	if c.w.currentConn != c {
+		return c.w.singleFrame[:0]
 	}
 	return c.w.frames
 }
@@ -227,8 +227,8 @@ const gathered = 32 << 10
 
 func (c *Conn) wrote(frames []byte) {
 	c.w.work += frameWork
-	if c.w.busy != c {
-		c.w.alone = frames
+	if c.w.currentConn != c {
+		c.w.singleFrame = frames
 		c.t.Write(frames)
 		return
 	}
@@ -239,7 +239,7 @@ func (c *Conn) wrote(frames []byte) {
 
 // flush writes what the event at hand has gathered.
 func (c *Conn) flush() {
-	if c.w.busy == c && len(c.w.frames) > 0 {
+	if c.w.currentConn == c && len(c.w.frames) > 0 {
 		c.t.Write(c.w.frames)
 		c.w.frames = c.w.frames[:0]
 	}
@@ -251,14 +251,14 @@ func (c *Conn) touch(s *Stream) {
 		s.isTouched = true
 		c.touched = append(c.touched, s)
 	}
-	if c.w.busy != c && !c.posted {
+	if c.w.currentConn != c && !c.posted {
 		c.posted = c.w.loop.Post(c.settleLater)
 	}
 }
 
 func (c *Conn) settlePosted() {
 	c.posted = false
-	c.w.busy = c
+	c.w.currentConn = c
 	c.settle()
 }
 
@@ -266,7 +266,7 @@ func (c *Conn) settlePosted() {
 func (c *Conn) settle() {
 	defer func() { // a handler may panic
 		c.flush()
-		c.w.busy = nil
+		c.w.currentConn = nil
 		if !c.full && !c.ended && c.t.Pending() > maxBacklog {
 			c.full = true
 			c.t.Pause()

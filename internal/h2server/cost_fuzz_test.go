@@ -242,7 +242,7 @@ func (c *countingConn) Write(p []byte) { c.written += len(p) }
 func newSink(response int) sink {
 	k := sink{&looptest.Loop[session.Transport]{Time: time.Unix(1e9, 0)}, new(countingConn)}
 	k.conn.Handler = NewWorker(k.loop).Open(k.conn, &Options{
-		Head: fuzzHeadLimit, Idle: time.Minute, SendTimeout: time.Minute, Broken: func(session.Transport, error) {},
+		MaxHeadBytes: fuzzHeadLimit, IdleTimeout: time.Minute, SendTimeout: time.Minute, OnError: func(session.Transport, error) {},
 		Open: func(s *Stream) session.Handler { return &sinkHandler{s, sinkResponses[response]} },
 	})
 	return k

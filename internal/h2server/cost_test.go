@@ -26,7 +26,7 @@ func (c *addressedConn) LocalAddr() netip.AddrPort {
 func TestRequestCostsOnlyItsStream(t *testing.T) {
 	conn := new(addressedConn)
 	handler := &page{text: []byte("HTTP/1.1 200 OK\r\nConnection: close\r\nContent-Type: text/html\r\nX-A: b\r\nContent-Length: 2\r\n\r\nok")}
-	c := NewWorker(new(looptest.Loop[session.Transport])).Open(conn, &Options{Head: 64 << 10, Open: func(s *Stream) session.Handler {
+	c := NewWorker(new(looptest.Loop[session.Transport])).Open(conn, &Options{MaxHeadBytes: 64 << 10, Open: func(s *Stream) session.Handler {
 		if handler.s = s; s.LocalAddr().Port() != 443 {
 			t.Errorf("local address %v", s.LocalAddr())
 		}

@@ -29,6 +29,6 @@ func (s *Stream) Sending() bool {
 // isSending reports whether any frame has yet to reach the client's host, including frames batched by the current
 // event.
 func (c *Conn) isSending() bool {
-	hasGathered := c.w.busy == c && len(c.w.frames) > 0
+	hasGathered := c.w.currentConn == c && len(c.w.frames) > 0
 	return hasGathered || c.t.Sending()
 }

@@ -20,7 +20,7 @@ func (c *Conn) frame(h http2.Header, frame []byte) error {
 	case http2.Continuation:
 		return c.continuation(h, p)
 	case http2.Data:
-		return c.content(h, frame)
+		return c.onData(h, frame)
 	case http2.Priority:
 		return c.short(h, p, 5, false)
 	case http2.ResetStream:

@@ -68,7 +68,7 @@ func newRig(t *testing.T, serve func(*served)) *rig {
 	r.framer.AllowIllegalWrites = true
 	r.fields = hpack.NewEncoder(&r.block)
 	r.conn.Handler = r.worker.Open(r.conn, &Options{
-		Head: 16 << 10, Idle: 30 * time.Second, SendTimeout: time.Minute, Broken: func(_ session.Transport, err error) { r.broken = err },
+		MaxHeadBytes: 16 << 10, IdleTimeout: 30 * time.Second, SendTimeout: time.Minute, OnError: func(_ session.Transport, err error) { r.broken = err },
 		Open: func(s *Stream) session.Handler {
 			h := &served{Stream: s, rig: r, serve: serve}
 			r.opened = append(r.opened, h)

@@ -30,8 +30,8 @@ func (c *Conn) leave() {
 		return
 	}
 	c.parting = asked
-	delete(c.w.staying, c)
-	c.w.leaving[c] = struct{}{}
+	delete(c.w.activeConns, c)
+	c.w.drainingConns[c] = struct{}{}
 	out := http2.AppendGoAway(c.buffer(), http2.MaxWindow, http2.NoError)
 	c.wrote(append(http2.Header{Length: len(farewell), Type: http2.Ping}.Append(out), farewell...))
 	c.goodbye = c.w.loop.RunTime().Add(goodbyeTime)

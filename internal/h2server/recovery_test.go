@@ -39,14 +39,14 @@ type caller struct {
 func connectCaller(t *testing.T, server *recovery.Server) recovery.Attempt {
 	loop := recovery.NewLoop(t)
 	c := &caller{loop: loop, next: 1, calls: make(map[uint32]chan<- bool)}
-	options := &Options{Head: 16 << 10, Idle: time.Minute, SendTimeout: time.Minute, Open: func(s *Stream) session.Handler {
+	options := &Options{MaxHeadBytes: 16 << 10, IdleTimeout: time.Minute, SendTimeout: time.Minute, Open: func(s *Stream) session.Handler {
 		loop.AfterExactly(server.Submit(), func() {
 			s.Write([]byte("HTTP/1.1 204 No Content\r\n\r\n"))
 			s.Close()
 		})
 		return session.Ignore{}
 	}}
-	options.Broken = func(_ session.Transport, err error) { t.Errorf("connection error: %v", err) }
+	options.OnError = func(_ session.Transport, err error) { t.Errorf("connection error: %v", err) }
 	loop.Post(func() {
 		loop.Connect(c.open, func(t session.Transport) session.Handler { return NewWorker(loop).Open(t, options) })
 	})

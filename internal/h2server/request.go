@@ -25,7 +25,7 @@ func (c *Conn) headers(h http2.Header, p []byte) error {
 		return err
 	}
 	if h.Has(http2.EndHeaders) {
-		return c.fieldBlock(h, p)
+		return c.onHeaderBlock(h, p)
 	}
 	c.heading, c.block = h, append(c.block[:0], p...)
 	return nil
@@ -35,27 +35,27 @@ func (c *Conn) continuation(h http2.Header, p []byte) error {
 	if c.heading.Stream == 0 {
 		return http2.Error{Code: http2.ProtocolError, Text: "a continuation of nothing"}
 	}
-	if c.block = append(c.block, p...); len(c.block) > 2*c.options.Head {
+	if c.block = append(c.block, p...); len(c.block) > 2*c.options.MaxHeadBytes {
 		return http2.Error{Code: http2.EnhanceYourCalm, Text: "a header block without end"}
 	}
 	if h.Has(http2.EndHeaders) {
 		first, block := c.heading, c.block
 		c.heading, c.block = http2.Header{}, nil
-		return c.fieldBlock(first, block)
+		return c.onHeaderBlock(first, block)
 	}
 	return c.strained(1)
 }
 
-// fieldBlock handles a complete header block, which either starts a request or holds its trailers. The block must be
+// onHeaderBlock handles a complete header block, which either starts a request or holds its trailers. The block must be
 // decoded even if the stream is refused, because it updates the HPACK table.
-func (c *Conn) fieldBlock(h http2.Header, block []byte) error {
+func (c *Conn) onHeaderBlock(h http2.Header, block []byte) error {
 	if len(c.streams) >= 2*maxStreams {
 		c.notifyStreams() // releases the streams that have ended during this read
 	}
 	r, s := &c.w.request, c.stream(h.Stream)
-	r.Begin(c.options.Head)
+	r.Begin(c.options.MaxHeadBytes)
 	if s != nil {
-		r.BeginTrailers(c.options.Head)
+		r.BeginTrailers(c.options.MaxHeadBytes)
 	}
 	err := c.fields.Decode(r, block)
 	c.w.work += requestWork + r.Work()
@@ -125,8 +125,8 @@ func (s *Stream) start(head []byte) {
 	}
 }
 
-// content handles a DATA frame.
-func (c *Conn) content(h http2.Header, frame []byte) error {
+// onData handles a DATA frame.
+func (c *Conn) onData(h http2.Header, frame []byte) error {
 	p, err := h.Content(frame[http2.HeaderLen:])
 	if err != nil {
 		return err
@@ -149,12 +149,12 @@ func (c *Conn) content(h http2.Header, frame []byte) error {
 	case len(p) == 0 && h.Has(http2.EndStream):
 		err = c.strained(1)
 	}
-	c.giveRoom()
+	c.reopenWindow()
 	return err
 }
 
-// giveRoom reopens the connection's receive window once half of it is used.
-func (c *Conn) giveRoom() {
+// reopenWindow reopens the connection's receive window once half of it is used.
+func (c *Conn) reopenWindow() {
 	if c.spent >= connWindow/2 && !c.ended {
 		c.wrote(http2.AppendWord(c.buffer(), http2.WindowUpdate, 0, uint32(c.spent)))
 		c.room, c.spent = c.room+c.spent, 0
@@ -276,9 +276,9 @@ func (s *Stream) deliverHeld() {
 	if s.state == streamPaused || s.hasEnded() {
 		return
 	}
-	p, owed := s.held, s.heldCost
+	p, cost := s.held, s.heldCost
 	s.held, s.heldCost = nil, 0
-	s.handleBody(p, owed)
+	s.handleBody(p, cost)
 	if s.isGRPC && s.request == requestOpen && !s.hasEnded() && cap(p) <= maxReusedHeld {
 		s.held = p[:0]
 	}

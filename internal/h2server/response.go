@@ -9,8 +9,8 @@ import (
 	"github.com/kzfast/kzfast/internal/httpproto/http2"
 )
 
-// mostContent is the largest DATA payload that the server sends. With its header, such a frame fills one TLS record.
-const mostContent = http2.MinFrame - http2.HeaderLen
+// maxDataPayload is the largest DATA payload that the server sends. With its header, such a frame fills one TLS record.
+const maxDataPayload = http2.MinFrame - http2.HeaderLen
 
 // writeResponse translates the next bytes of an HTTP/1.1 response into frames.
 func (s *Stream) writeResponse(p []byte) {
@@ -54,7 +54,7 @@ func (s *Stream) WriteHead(status int, fields []http1.Field) bool {
 func (s *Stream) respond(r *http1.Response) {
 	switch {
 	case r.Status == 101, // HTTP/2 has no Upgrade
-		r.Status == 401 && r.LogsInConnection("WWW-Authenticate"): // NTLM and the like authenticate a whole connection
+		r.Status == 401 && r.HasConnectionAuth("WWW-Authenticate"): // NTLM and the like authenticate a whole connection
 		s.reset(http2.HTTP11Required)
 	case !s.isGRPC || !s.translateError(r):
 		s.sendHead(r)
@@ -147,11 +147,11 @@ func (s *Stream) sendBody(p []byte, end bool) {
 	s.c.send()
 }
 
-// sendFrames sends as much of p as the flow-control windows allow, up to most bytes, and returns the number sent. If
+// sendFrames sends as much of p as the flow-control windows allow, up to maxBytes bytes, and returns the number sent. If
 // that completes the response, it also ends the stream.
-func (s *Stream) sendFrames(p []byte, most int) (sent int) {
-	for c := s.c; !c.t.Over() && s.response != responseSent; {
-		n := int(min(int64(len(p)-sent), int64(most-sent), s.sendWindow, c.window, mostContent))
+func (s *Stream) sendFrames(p []byte, maxBytes int) (sent int) {
+	for c := s.c; !c.t.Congested() && s.response != responseSent; {
+		n := int(min(int64(len(p)-sent), int64(maxBytes-sent), s.sendWindow, c.window, maxDataPayload))
 		end := s.response == responseWritten && sent+max(n, 0) == len(p)
 		if n <= 0 && (!end || len(p) > sent) {
 			break
@@ -202,7 +202,7 @@ func (s *Stream) schedule() {
 
 // send sends one frame for each waiting stream, round-robin, until the connection's window or socket is full.
 func (c *Conn) send() {
-	for len(c.waiting) > 0 && !c.ended && !c.t.Over() {
+	for len(c.waiting) > 0 && !c.ended && !c.t.Congested() {
 		s := c.waiting[0]
 		if c.window <= 0 && s.out.len() > 0 {
 			return
@@ -212,7 +212,7 @@ func (c *Conn) send() {
 		if s.response == responseSent {
 			continue
 		}
-		n := s.sendFrames(s.out.head(), mostContent)
+		n := s.sendFrames(s.out.head(), maxDataPayload)
 		if s.hasEnded() {
 			continue
 		}

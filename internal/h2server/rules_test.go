@@ -397,7 +397,7 @@ func TestAsksWithoutReading(t *testing.T) {
 	answer := []byte("HTTP/1.1 204 No Content\r\nX-A: " + repeat(1000) + "\r\n\r\n")
 	loop, conn, r := new(looptest.Loop[session.Transport]), new(backlogged), newRig(t, nil)
 	r.ask(1, true, get("/")...)
-	conn.Handler = NewWorker(loop).Open(conn, &Options{Head: 1 << 10, Idle: time.Second, Open: func(s *Stream) session.Handler { return &page{s, answer} }})
+	conn.Handler = NewWorker(loop).Open(conn, &Options{MaxHeadBytes: 1 << 10, IdleTimeout: time.Second, Open: func(s *Stream) session.Handler { return &page{s, answer} }})
 	asked := 0
 	for ; !conn.Paused && asked < 1000; asked++ {
 		conn.Handler.Data(bytes.Clone(r.out.Next(r.out.Len())))
@@ -422,8 +422,8 @@ func TestTurns(t *testing.T) {
 	for _, h := range r.opened {
 		h.Write([]byte("HTTP/1.1 200 OK\r\n\r\n" + repeat(size)))
 		h.Write([]byte(repeat(size)))
-		if !h.Over() || h.Pending() != 2*size {
-			t.Errorf("over %v, %d bytes pending", h.Over(), h.Pending())
+		if !h.Congested() || h.Pending() != 2*size {
+			t.Errorf("over %v, %d bytes pending", h.Congested(), h.Pending())
 		}
 	}
 	for i := range 4 {
@@ -441,8 +441,8 @@ func TestTurns(t *testing.T) {
 	}
 	r.say()
 	for i, h := range r.opened {
-		if h.Over() || h.Pending() > 0 || h.drained != 1 || len(r.answer(uint32(2*i+1)).body) != 2*size {
-			t.Errorf("over %v, %d bytes pending, told %d times", h.Over(), h.Pending(), h.drained)
+		if h.Congested() || h.Pending() > 0 || h.drained != 1 || len(r.answer(uint32(2*i+1)).body) != 2*size {
+			t.Errorf("over %v, %d bytes pending, told %d times", h.Congested(), h.Pending(), h.drained)
 		}
 	}
 }

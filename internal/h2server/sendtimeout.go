@@ -39,7 +39,7 @@ func (s *Stream) armSendTimeout(d time.Duration) {
 // own send timeout applies instead.
 func (s *Stream) sendTimedOut() {
 	c, timeout := s.c, s.c.options.SendTimeout
-	isMoving := c.w.loop.RunTime().Sub(c.creditAt) < timeout || c.t.Over() || c.t.Sending()
+	isMoving := c.w.loop.RunTime().Sub(c.creditAt) < timeout || c.t.Congested() || c.t.Sending()
 	switch {
 	case s.sendWindow > 0 && isMoving, s.isInSocket():
 		s.restartSendTimeout()

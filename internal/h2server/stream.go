@@ -116,8 +116,8 @@ func (s *Stream) Lend(p []byte) { s.Write(p) }
 // Pending implements [session.Transport].
 func (s *Stream) Pending() int { return s.out.len() }
 
-// Over implements [session.Transport].
-func (s *Stream) Over() bool { return s.backlog == backlogOver }
+// Congested implements [session.Transport].
+func (s *Stream) Congested() bool { return s.backlog == backlogOver }
 
 // SetHighWater implements [session.Transport].
 func (s *Stream) SetHighWater(n int) { s.highWater = n }
@@ -224,6 +224,6 @@ func (s *Stream) RemoteAddr() netip.AddrPort { return s.c.remote }
 // Peer implements [session.Transport].
 func (s *Stream) Peer() transport.Peer {
 	p := s.c.t.Peer()
-	p.NamedBy, p.Addr, p.Via, p.Trusted = transport.HTTP2, s.c.remote, s.c.t, false
+	p.Source, p.Addr, p.Via, p.Trusted = transport.HTTP2, s.c.remote, s.c.t, false
 	return p
 }

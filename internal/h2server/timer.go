@@ -28,7 +28,7 @@ func (c *Conn) rest() {
 		return
 	}
 	if c.idle.IsZero() {
-		c.await(c.options.Idle)
+		c.await(c.options.IdleTimeout)
 	}
 }
 
@@ -40,7 +40,7 @@ func (c *Conn) await(d time.Duration) {
 
 // Timeout implements [session.Handler].
 func (c *Conn) Timeout() {
-	c.w.busy = c
+	c.w.currentConn = c
 	defer c.settle()
 	now := c.w.loop.RunTime()
 	c.due = time.Time{}

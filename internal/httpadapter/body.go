@@ -81,7 +81,7 @@ func (b *body) Read(p []byte) (int, error) {
 		select {
 		case <-b.arrived:
 		case <-expired:
-		case <-b.call.gone:
+		case <-b.call.done:
 			return 0, io.ErrUnexpectedEOF
 		}
 	}
@@ -98,10 +98,10 @@ func (b *body) take(p []byte) (n int, deadline time.Time, err error) {
 		err = io.EOF
 	case b.paused:
 		b.paused = false
-		b.call.post(httpsite.Visit.Resume)
+		b.call.post(httpsite.RequestContext.Resume)
 	case b.expect100:
 		b.expect100 = false
-		b.call.post(func(v httpsite.Visit) { v.Inform(100, []byte("Continue"), nil) })
+		b.call.post(func(rc httpsite.RequestContext) { rc.Inform(100, []byte("Continue"), nil) })
 	}
 	return n, b.deadline, err
 }

@@ -14,18 +14,18 @@ import (
 	"github.com/kzfast/kzfast/internal/session/httpsite"
 )
 
-// A call is the state of one request to an [http.Handler]. It is the [httpsite.Visitor] that passes the handler's
+// A call is the state of one request to an [http.Handler]. It is the [httpsite.RequestHandler] that passes the handler's
 // output to the client.
 type call struct {
-	httpsite.NoVisitor
+	httpsite.NopRequestHandler
 	// Set before the goroutine starts.
-	site       *Site
+	adapter    *Adapter
 	loop       session.Loop
 	client     Client
 	layout     http1.Layout
 	body       *body // nil if the request has none
 	cancel     context.CancelFunc
-	gone       chan struct{} // closed when the request has ended
+	done       chan struct{} // closed when the request has ended
 	halfClosed chan struct{}
 	written    chan struct{} // signals the goroutine that its part was written and the client has room for more
 
@@ -33,8 +33,8 @@ type call struct {
 	backendErr error       // see BackendFailed; the loop reads it with the last part
 
 	// Owned by the loop.
-	visit   httpsite.Visit // nil once the request has ended
-	pending *part          // the part that is waiting for the client to read, or nil
+	req     httpsite.RequestContext // nil once the request has ended
+	pending *part                   // the part that is waiting for the client to read, or nil
 }
 
 // A part is a piece of the response that the handler's goroutine passes to the loop in one step.
@@ -65,10 +65,10 @@ type head struct {
 	duplex    bool  // the handler reads the request body while it responds
 }
 
-func newCall(s *Site, v httpsite.Visit) *call {
+func newCall(s *Adapter, rc httpsite.RequestContext) *call {
 	return &call{
-		site: s, loop: v.Worker().Loop, visit: v,
-		gone: make(chan struct{}), halfClosed: make(chan struct{}), written: make(chan struct{}, 1),
+		adapter: s, loop: rc.Worker().Loop, req: rc,
+		done: make(chan struct{}), halfClosed: make(chan struct{}), written: make(chan struct{}, 1),
 	}
 }
 
@@ -84,19 +84,19 @@ func (c *call) run(r *http.Request) {
 			c.loop.Post(func() { panic(fmt.Sprintf("%v, in the handler of %s:\n%s", cause, r.URL.Path, stack)) }) // the loop logs and counts it
 		}
 	}()
-	if slots := c.site.slots; slots != nil {
-		if !slots.AcquireUnless(c.gone, c.halfClosed) {
+	if slots := c.adapter.slots; slots != nil {
+		if !slots.AcquireUnless(c.done, c.halfClosed) {
 			return
 		}
 		defer slots.Release() // before finish, which may wait for the client
 	}
-	c.site.handler.ServeHTTP(w, r)
+	c.adapter.handler.ServeHTTP(w, r)
 }
 
 // send runs on the loop, and begins to write p.
 func (c *call) send(p *part) {
-	v := c.visit
-	if v == nil {
+	rc := c.req
+	if rc == nil {
 		p.discard()
 		return
 	}
@@ -110,14 +110,14 @@ func (c *call) send(p *part) {
 // respond sends the response head in p, and reports whether the caller must still write the body. A short, complete
 // response is sent in a single write.
 func (c *call) respond(p *part) bool {
-	v, h := c.visit, p.head
-	reply := v.Reply()
+	rc, h := c.req, p.head
+	reply := rc.Reply()
 	reply.Status, reply.Fields = h.status, append(reply.Fields, h.fields...)
 	reply.Reason, reply.Layout = ReasonPhrase(h.status), c.layout
 	if p.end == endFile {
 		reply.Layout = DownloadLayout(c.layout)
 	}
-	if p.end == endComplete && (h.isFailure || len(p.data) <= min(v.Room(), bufferBytes)) {
+	if p.end == endComplete && (h.isFailure || len(p.data) <= min(rc.Room(), bufferBytes)) {
 		reply.Body, reply.Failure = p.data, h.isFailure
 		if h.length >= 0 {
 			reply.Add([]byte("Content-Length"), fmt.Append(nil, h.length))
@@ -125,19 +125,19 @@ func (c *call) respond(p *part) bool {
 		if h.length >= 0 || h.isHead && len(p.data) == 0 { // HEAD must not claim that a GET would be empty
 			reply.Length = http1.LengthNone
 		}
-		c.Left()
-		v.Answer()
+		c.Disconnected()
+		rc.SendReply()
 		return false
 	}
 	if h.duplex {
-		v.Duplex()
+		rc.Duplex()
 	}
 	if h.length >= 0 {
 		reply.Length = http1.LengthSorted
 	} else if p.end == endComplete {
 		h.length = int64(len(p.data))
 	}
-	v.Stream(h.length)
+	rc.Stream(h.length)
 	return true
 }
 
@@ -157,18 +157,18 @@ func ReasonPhrase(status int) string {
 	return fmt.Sprint("status code ", status)
 }
 
-// Drained implements [httpsite.Visitor]: it writes as much of the pending part as the client has room for.
+// Drained implements [httpsite.RequestHandler]: it writes as much of the pending part as the client has room for.
 func (c *call) Drained() {
-	v, p := c.visit, c.pending
+	rc, p := c.req, c.pending
 	if p == nil {
 		return
 	}
-	for len(p.data) > 0 && !v.Over() {
-		n := min(len(p.data), v.Room(), bufferBytes)
-		v.Write(p.data[:n])
+	for len(p.data) > 0 && !rc.Congested() {
+		n := min(len(p.data), rc.Room(), bufferBytes)
+		rc.Write(p.data[:n])
 		p.data = p.data[n:]
 	}
-	if len(p.data) > 0 || p.end == endNotYet && v.Over() {
+	if len(p.data) > 0 || p.end == endNotYet && rc.Congested() {
 		return
 	}
 	c.pending = nil
@@ -176,62 +176,62 @@ func (c *call) Drained() {
 		c.written <- struct{}{}
 		return
 	}
-	c.Left()
+	c.Disconnected()
 	switch p.end {
 	case endFile:
-		p.file.Start(v)
+		p.file.Start(rc)
 	case endAborted:
 		if c.backendErr != nil {
-			session.BackendEnded(v, c.backendErr)
+			session.BackendEnded(rc, c.backendErr)
 		}
-		v.Cut()
+		rc.Cut()
 	default:
-		v.End()
+		rc.End()
 	}
 }
 
-// Content implements [httpsite.Visitor].
-func (c *call) Content(p []byte, whole bool) {
+// Body implements [httpsite.RequestHandler].
+func (c *call) Body(p []byte, whole bool) {
 	if c.body != nil && c.body.add(p, whole) {
-		c.visit.Pause()
+		c.req.Pause()
 	}
 }
 
-// HalfClosed implements [httpsite.Visitor]. The client gets whatever the handler still writes.
+// HalfClosed implements [httpsite.RequestHandler]. The client gets whatever the handler still writes.
 func (c *call) HalfClosed() {
 	close(c.halfClosed)
-	if !c.site.options.HalfClose {
+	if !c.adapter.options.HalfClose {
 		c.cancel()
 	}
 }
 
-// OutlastsHalfClose implements [httpsite.Visitor].
+// OutlastsHalfClose implements [httpsite.RequestHandler].
 func (c *call) OutlastsHalfClose() bool { return true }
 
-// IsWaiting implements [httpsite.Visitor].
-func (c *call) IsWaiting() bool { return c.site.options.Forwards && !c.forwarding.Load() }
+// IsWaiting implements [httpsite.RequestHandler].
+func (c *call) IsWaiting() bool { return c.adapter.options.Forwards && !c.forwarding.Load() }
 
-// Left implements [httpsite.Visitor].
-func (c *call) Left() {
+// Disconnected implements [httpsite.RequestHandler].
+func (c *call) Disconnected() {
 	if c.pending != nil {
 		c.pending.discard()
 	}
-	c.visit, c.pending = nil, nil
+	c.req, c.pending = nil, nil
 	c.cancel()
-	close(c.gone)
+	close(c.done)
 }
 
 // post runs fn on the loop, unless the request has ended by then.
-func (c *call) post(fn func(httpsite.Visit)) {
+func (c *call) post(fn func(httpsite.RequestContext)) {
 	c.loop.Post(func() {
-		if c.visit != nil {
-			fn(c.visit)
+		if c.req != nil {
+			fn(c.req)
 		}
 	})
 }
 
 func (p *part) discard() {
 	if p.file != nil {
-		p.file.Left()
+		p.file.Disconnected()
 	}
 }

@@ -7,12 +7,12 @@ import (
 	"github.com/kzfast/kzfast/internal/session/httpsite"
 )
 
-// Preview runs h on the caller's goroutine with the request v, and returns the status and header of the response. The
+// Preview runs h on the caller's goroutine with the request rc, and returns the status and header of the response. The
 // request and response bodies are omitted.
-func Preview(h http.Handler, v httpsite.Visit) (status int, header http.Header) {
+func Preview(h http.Handler, rc httpsite.RequestContext) (status int, header http.Header) {
 	s := New(h, Options{})
-	c, w := newCall(s, v), &headRecorder{header: make(http.Header)}
-	r := s.requestOf(c, v)
+	c, w := newCall(s, rc), &headRecorder{header: make(http.Header)}
+	r := s.requestOf(c, rc)
 	defer c.cancel()
 	r.Body = http.NoBody
 	h.ServeHTTP(w, r)

@@ -124,7 +124,7 @@ func (w *responseWriter) FlushError() error {
 		case <-w.call.written:
 			w.next.data = buffer
 			return nil
-		case <-w.call.gone:
+		case <-w.call.done:
 		}
 	}
 	w.err = net.ErrClosed

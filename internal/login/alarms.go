@@ -21,7 +21,7 @@ func (l *Logins) Troubles(now time.Time) (list []api.Trouble) {
 		if condition == "" {
 			continue
 		}
-		reason := r.down.Figures().Error
+		reason := r.down.Summary().Error
 		t := api.Trouble{Lasts: report.MishapTime, Alarm: api.Alarm{
 			Name: "login_server_down", Severity: api.Critical, About: c.Name, Since: since,
 			Text:   fmt.Sprintf("the authentication server of realm %s is unreachable, so new logins fail: %s", c.Name, reason),
@@ -42,6 +42,6 @@ func (r *realm) look(now time.Time) (outage.Condition, time.Time) {
 	defer r.course.Unlock()
 	var n outage.Totals
 	n.Worked, n.Failed, n.Lost = r.down.OutcomeCounts()
-	r.course.Look(now, n)
-	return r.course.Judge(now, false)
+	r.course.Update(now, n)
+	return r.course.Evaluate(now, false)
 }

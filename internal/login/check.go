@@ -86,12 +86,12 @@ func (s Server) check(ctx context.Context) error {
 	return err
 }
 
-func (s Server) finding(err error, hasSpare bool) api.Finding {
+func (s Server) finding(err error, hasReplica bool) api.Finding {
 	severity, reason := api.Critical, outage.Reason(outage.WithoutPinningAdvice(err))
 	switch {
 	case errors.Is(err, errSlow):
 		severity = api.Info
-	case hasSpare:
+	case hasReplica:
 		severity = api.Warning
 	}
 	return report.Finding(severity, report.RemedyAt(reason, s.Of, s.At), "the authentication server of %s failed its check: %s (%s)", s.Of, s.URL, reason)

@@ -14,10 +14,10 @@ import (
 // disconnects.
 const assumedPatience = loginTimeout / 4
 
-// A gate limits the concurrent logins at the servers of a realm: always to a fixed number, and during an overload also
+// A loginLimiter limits the concurrent logins at the servers of a realm: always to a fixed number, and during an overload also
 // to the adaptive limit of [pacing.Handshakes]. The adaptive limit relies on assumedPatience, so it applies only while
 // logins time out in the queue, and then to all clients. A gate is safe for any goroutine.
-type gate struct {
+type loginLimiter struct {
 	unanswered pacing.Handshakes
 
 	mu         sync.Mutex
@@ -26,18 +26,18 @@ type gate struct {
 	waiters    overload.Queue[chan *pacing.Handshake]
 }
 
-func newGate(n int) *gate { return &gate{free: n} }
+func newLoginLimiter(n int) *loginLimiter { return &loginLimiter{free: n} }
 
 // acquire waits for a slot, which the caller must release. It returns nil if ctx ends first.
-func (g *gate) acquire(ctx context.Context) *pacing.Handshake {
+func (g *loginLimiter) acquire(ctx context.Context) *pacing.Handshake {
 	granted := make(chan *pacing.Handshake, 1)
 	g.mu.Lock()
 	entry := g.waiters.Push(granted)
 	g.dispatch()
 	g.mu.Unlock()
 	select {
-	case place := <-granted:
-		return place
+	case slot := <-granted:
+		return slot
 	case <-ctx.Done():
 	}
 	g.mu.Lock()
@@ -49,8 +49,8 @@ func (g *gate) acquire(ctx context.Context) *pacing.Handshake {
 	return nil
 }
 
-func (g *gate) release(place *pacing.Handshake) {
-	place.End()
+func (g *loginLimiter) release(slot *pacing.Handshake) {
+	slot.End()
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.free++
@@ -59,20 +59,20 @@ func (g *gate) release(place *pacing.Handshake) {
 
 // dispatch gives the free slots to waiters. It needs no timer, since every login has a timeout. The caller must hold
 // g.mu.
-func (g *gate) dispatch() {
+func (g *loginLimiter) dispatch() {
 	for g.free > 0 && g.waiters.Len() > 0 {
 		isShedding := time.Since(g.timedOutAt) < loginTimeout
-		place := g.unanswered.Begin(netip.Addr{}, pacing.Limit{Adaptive: isShedding, IsShedding: isShedding, HasWaited: true})
-		if place == nil {
+		slot := g.unanswered.Begin(netip.Addr{}, pacing.Limit{Adaptive: isShedding, IsShedding: isShedding, HasWaited: true})
+		if slot == nil {
 			return
 		}
 		g.free--
-		g.waiters.Pop() <- place
+		g.waiters.Pop() <- slot
 	}
 }
 
 // Waiting returns the number of waiting logins, and how long the oldest has waited.
-func (g *gate) Waiting() (n int, delay time.Duration) {
+func (g *loginLimiter) Waiting() (n int, delay time.Duration) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	return g.waiters.Len(), g.waiters.Delay()

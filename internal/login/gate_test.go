@@ -33,7 +33,7 @@ func TestUnevenLoginsKeepAllTheirPlaces(t *testing.T) {
 		r := &realm{
 			loginCounts: new(loginCounts), ctx: t.Context(),
 			Realm: auth.Realm{Modules: []auth.Module{{Login: &unevenServer{random: rand.New(rand.NewPCG(1, 2))}}}},
-			queue: make(chan struct{}, maxLogins), asking: newGate(maxAsking), down: outage.New(slog.New(slog.DiscardHandler), "server"),
+			queue: make(chan struct{}, maxLogins), asking: newLoginLimiter(maxAsking), down: outage.New(slog.New(slog.DiscardHandler), "server"),
 		}
 		defer r.end()
 		var clients sync.WaitGroup

@@ -90,7 +90,7 @@ func (g *guard) decide(res auth.Result, native bool) front.Login {
 	return front.Login{Status: http.StatusUnauthorized, Challenge: g.realm.Challenge(native) + fault, Native: g.realm.Challenge(true) + fault, Denial: denialOf(&res)}
 }
 
-// Check implements [front.Guard].
+// Check implements [front.Authenticator].
 func (g *guard) Check(t session.Transport, authorization []byte, later func(front.Login)) (l front.Login, now bool) {
 	client := auth.Client{Addr: front.ClientOf(t.RemoteAddr())}
 	if g.realm.certificates {
@@ -110,7 +110,7 @@ func (g *guard) Check(t session.Transport, authorization []byte, later func(fron
 	return front.Login{}, false
 }
 
-// Native implements [front.Guard].
+// Native implements [front.Authenticator].
 func (g *guard) Native() bool { return !g.realm.Scheme.Application() }
 
 // Find implements [front.CredentialFinder].

@@ -66,8 +66,8 @@ type realm struct {
 	ctx    context.Context // ends with the gateway
 	atOnce context.Context // for checks that ask nobody
 	queue  chan struct{}   // has a place for each login under way; nil when no module asks a server
-	asking *gate           // bounds those that ask
-	down   *outage.BackEnd
+	asking *loginLimiter   // bounds those that ask
+	down   *outage.Stats
 	logins sync.WaitGroup
 	*loginCounts
 	course struct { // of down
@@ -110,7 +110,7 @@ func (l *Logins) realmOf(c *conf.Realm) (*realm, error) {
 			continue
 		}
 		if r.queue == nil {
-			r.queue, r.asking = make(chan struct{}, maxLogins), newGate(maxAsking)
+			r.queue, r.asking = make(chan struct{}, maxLogins), newLoginLimiter(maxAsking)
 			r.down = outage.New(l.log, "login server of realm "+c.Name)
 		}
 	}
@@ -184,7 +184,7 @@ func (l *Logins) newLDAP(c *conf.LoginModule) (auth.Login, error) {
 
 // outages tells the operator which of several servers fails, and when it works again.
 func (l *Logins) outages(servers []string) func(server string, err error) {
-	down := make(map[string]*outage.BackEnd)
+	down := make(map[string]*outage.Stats)
 	for _, s := range servers {
 		down[s] = outage.New(l.log, s)
 		context.AfterFunc(l.tasks.Ctx, down[s].Close)
@@ -193,7 +193,7 @@ func (l *Logins) outages(servers []string) func(server string, err error) {
 		if err != nil {
 			down[server].Failed(outage.WithoutPinningAdvice(err), 0)
 		} else {
-			down[server].Works()
+			down[server].RecordSuccess()
 		}
 	}
 }
@@ -248,13 +248,13 @@ func (r *realm) judge(client auth.Client, authorization []byte, roles []string) 
 	res := r.Check(ctx, client, authorization, roles)
 	departure.Stop()
 	if res.Status != auth.Unavailable {
-		place.Answered(res.Status == auth.OK)
+		place.RecordResponse(res.Status == auth.OK)
 	}
 	switch {
 	case res.Status == auth.Unavailable && !res.KeyPending:
 		return r.unavailable(outage.WithoutPinningAdvice(res.Err))
 	case res.Status == auth.OK: // a refusal may not have needed the server
-		r.down.Works()
+		r.down.RecordSuccess()
 	}
 	return res
 }

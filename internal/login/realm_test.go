@@ -31,7 +31,7 @@ func TestBadCredentialsDoNotEndAnOutage(t *testing.T) {
 		r := &realm{
 			loginCounts: new(loginCounts),
 			Realm:       auth.Realm{Modules: []auth.Module{{Login: deadServer{}}}}, ctx: t.Context(),
-			queue: make(chan struct{}, 1), asking: newGate(1), down: outage.New(slog.New(slog.NewTextHandler(&log, nil)), "dead"),
+			queue: make(chan struct{}, 1), asking: newLoginLimiter(1), down: outage.New(slog.New(slog.NewTextHandler(&log, nil)), "dead"),
 		}
 		defer r.end()
 		r.check(auth.Client{}, []byte("Basic am9lOng="), nil)
@@ -52,7 +52,7 @@ func TestUserOfFileSaysNothingOfServer(t *testing.T) {
 			{Success: auth.Sufficient, Login: auth.NewUsers([]auth.User{{Name: "joe", Password: "secret"}})}, {Login: deadServer{}},
 		}},
 		ctx: t.Context(), atOnce: auth.AtOnce(t.Context()),
-		queue: make(chan struct{}, 1), asking: newGate(1), down: outage.New(slog.New(slog.DiscardHandler), "dead"),
+		queue: make(chan struct{}, 1), asking: newLoginLimiter(1), down: outage.New(slog.New(slog.DiscardHandler), "dead"),
 	}
 	defer r.end()
 	stranger := r.check(auth.Client{}, []byte("Basic "+base64.StdEncoding.EncodeToString([]byte("stranger:secret"))), nil)
@@ -79,7 +79,7 @@ func TestMetricsShowLoginsThatWait(t *testing.T) {
 		r := &realm{
 			loginCounts: new(loginCounts),
 			Realm:       auth.Realm{Modules: []auth.Module{{Login: slowServer{}}}}, ctx: t.Context(),
-			queue: make(chan struct{}, maxLogins), asking: newGate(1), down: outage.New(slog.New(slog.DiscardHandler), "slow"),
+			queue: make(chan struct{}, maxLogins), asking: newLoginLimiter(1), down: outage.New(slog.New(slog.DiscardHandler), "slow"),
 		}
 		defer r.end()
 		for i := range 3 {
@@ -103,7 +103,7 @@ func TestLoginsKeepGoodputUnderOverload(t *testing.T) {
 		r := &realm{
 			loginCounts: new(loginCounts),
 			Realm:       auth.Realm{Modules: []auth.Module{{Login: slowServer{}}}}, ctx: t.Context(),
-			queue: make(chan struct{}, maxLogins), asking: newGate(1), down: outage.New(slog.New(slog.DiscardHandler), "slow"),
+			queue: make(chan struct{}, maxLogins), asking: newLoginLimiter(1), down: outage.New(slog.New(slog.DiscardHandler), "slow"),
 		}
 		defer r.end()
 		const seconds = 8
@@ -142,7 +142,7 @@ func TestServerIsNotBlamedForTheQueue(t *testing.T) {
 		r := &realm{
 			loginCounts: new(loginCounts),
 			Realm:       auth.Realm{Modules: []auth.Module{{Login: steadyServer{}}}}, ctx: t.Context(),
-			queue: make(chan struct{}, 6), asking: newGate(1), down: outage.New(slog.New(slog.DiscardHandler), "steady"),
+			queue: make(chan struct{}, 6), asking: newLoginLimiter(1), down: outage.New(slog.New(slog.DiscardHandler), "steady"),
 		}
 		var refused atomic.Int32
 		for range 8 {

@@ -40,7 +40,7 @@ func TestRecoveryOfLogins(t *testing.T) {
 				r := &realm{
 					loginCounts: new(loginCounts),
 					Realm:       auth.Realm{Modules: []auth.Module{{Login: simulatedServer{server}}}}, ctx: t.Context(),
-					queue: make(chan struct{}, maxLogins), asking: newGate(maxAsking), down: outage.New(slog.New(slog.DiscardHandler), name),
+					queue: make(chan struct{}, maxLogins), asking: newLoginLimiter(maxAsking), down: outage.New(slog.New(slog.DiscardHandler), name),
 				}
 				t.Cleanup(r.end)
 				return func(context.Context) bool { // a login goes on when its client leaves

@@ -56,7 +56,7 @@ func newDesk(t *testing.T, id string, p *people, timeout time.Duration) *desk {
 	r := &realm{
 		loginCounts: new(loginCounts),
 		Realm:       auth.Realm{Modules: []auth.Module{{Login: &auth.Remote{URL: "http://people/", Client: &http.Client{Transport: p}}}}}, identity: "people", ctx: t.Context(), atOnce: auth.AtOnce(t.Context()),
-		queue: make(chan struct{}, 1), asking: newGate(1), down: outage.New(slog.New(slog.DiscardHandler), "people"),
+		queue: make(chan struct{}, 1), asking: newLoginLimiter(1), down: outage.New(slog.New(slog.DiscardHandler), "people"),
 	}
 	t.Cleanup(r.end)
 	d.guard = &guard{realm: r, clients: d.clients, Timeout: timeout}

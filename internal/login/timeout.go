@@ -14,8 +14,8 @@ import (
 // the client's token expires. It applies to every kind of session.
 type timedService struct {
 	session.Service
-	life time.Duration // the realm's session-timeout; 0 for no limit
-	open bool          // the service needs no login, though sessions from before a reload may have one
+	sessionTimeout time.Duration // the realm's session-timeout; 0 for no limit
+	open           bool          // the service needs no login, though sessions from before a reload may have one
 
 	clients *logincache.Clients // the cluster's login cache, or nil
 }
@@ -29,7 +29,7 @@ func (l *Logins) WithTimeout(s session.Service, c *conf.Service) session.Service
 	case !c.Protected:
 		return &timedService{Service: s, open: true, clients: l.Clients}
 	}
-	return &timedService{Service: s, life: c.Realm.SessionTimeout, clients: l.Clients}
+	return &timedService{Service: s, sessionTimeout: c.Realm.SessionTimeout, clients: l.Clients}
 }
 
 // Open implements [session.Service].
@@ -39,7 +39,7 @@ func (s *timedService) Open(ch session.Channel, o *session.Request) session.Rece
 }
 
 // Continue implements [session.Continuer].
-func (s *timedService) Continue(ch session.Channel, kept any, p session.Passage) session.Receiver {
+func (s *timedService) Continue(ch session.Channel, saved any, p session.Passage) session.Receiver {
 	next, ok := s.Service.(session.Continuer)
 	if !ok {
 		ch.Close(wsproto.CodeServiceRestart, "")
@@ -47,8 +47,8 @@ func (s *timedService) Continue(ch session.Channel, kept any, p session.Passage)
 	}
 	var expires time.Time
 	var t *ticket
-	if k, timed := kept.(*keptLife); timed {
-		kept = k.Inner
+	if k, timed := saved.(*keptLife); timed {
+		saved = k.Inner
 		if l, err := logincache.ReadLogin(k.Ticket); err == nil && k.Ticket != nil && s.clients != nil {
 			t = &ticket{Login: *l}
 		}
@@ -57,7 +57,7 @@ func (s *timedService) Continue(ch session.Channel, kept any, p session.Passage)
 		}
 	}
 	user, age := session.LoginOf(ch)
-	return s.limit(ch, next.Continue(ch, kept, p), user, age, expires, t)
+	return s.limit(ch, next.Continue(ch, saved, p), user, age, expires, t)
 }
 
 // Adopt implements [session.Adopter].
@@ -78,7 +78,7 @@ func (r *timedReceiver) IsWaiting() bool { return r.rechecking || r.Receiver.IsW
 // limit wraps recv so that the session ch is closed when the login of user ends. age is the time since the login, and
 // expires is its expiry time, or zero. It also publishes t, unless t is nil.
 func (s *timedService) limit(ch session.Channel, recv session.Receiver, user string, age time.Duration, expires time.Time, t *ticket) session.Receiver {
-	timeout := s.life
+	timeout := s.sessionTimeout
 	if timeout > 0 {
 		timeout = max(timeout-age, 1)
 	}
@@ -120,8 +120,8 @@ type keptLife struct {
 	Inner  any
 }
 
-// Keep implements [session.Session].
-func (r *timedReceiver) Keep(p session.Passage) (any, bool) {
+// Snapshot implements [session.Session].
+func (r *timedReceiver) Snapshot(p session.Passage) (any, bool) {
 	k := new(keptLife)
 	if !r.expires.IsZero() {
 		k.Login = max(time.Until(r.expires), 1)
@@ -129,7 +129,7 @@ func (r *timedReceiver) Keep(p session.Passage) (any, bool) {
 	if r.ticket != nil {
 		k.Ticket = r.ticket.Append(nil)
 	}
-	inner, ok := r.Receiver.Keep(p)
+	inner, ok := r.Receiver.Snapshot(p)
 	k.Inner = inner
 	return k, ok
 }

@@ -108,15 +108,15 @@ func (v Vouchers) read(text, request []byte, now time.Time) (c RelayedClient, ok
 	}
 	var made time.Time
 	if format := b[sha256.Size]; format == 0 {
-		c, made, err = readFirst(b)
+		c, made, err = readFormat1(b)
 	} else if err = formats.Statement.Known(format); err == nil {
 		c, made, err = readFields(b[sha256.Size+1:])
 	}
 	return c, err == nil && now.Sub(made).Abs() <= voucherAge
 }
 
-// readFirst decodes a voucher in format 1.
-func readFirst(b []byte) (c RelayedClient, made time.Time, err error) {
+// readFormat1 decodes a voucher in format 1.
+func readFormat1(b []byte) (c RelayedClient, made time.Time, err error) {
 	if len(b) < voucherChain {
 		return c, made, errors.New("voucher too short")
 	}
@@ -146,9 +146,9 @@ func readFields(b []byte) (c RelayedClient, made time.Time, err error) {
 // Relayed returns the client for which another member relays r. The second result reports whether r claims to be
 // relayed, and ok whether its voucher is valid. If the voucher is genuine but out of date, as between members whose
 // clocks differ, ok is false but c is set.
-func (v Vouchers) Relayed(r *http1.Request) (c RelayedClient, says, ok bool) {
-	text, says := r.Header(front.RelayedClient)
-	if !says {
+func (v Vouchers) Relayed(r *http1.Request) (c RelayedClient, claimsRelay, ok bool) {
+	text, claimsRelay := r.Header(front.RelayedClient)
+	if !claimsRelay {
 		return c, false, false
 	}
 	host, _ := r.Header("Host")

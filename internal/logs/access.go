@@ -110,19 +110,19 @@ func (l *Log) CloseAccessExcept(target string, json bool) {
 			l.finishAccess(a)
 			a.out.close()
 			a.queue.Close(flushTime) // waits until the lines blocked by a failing output are counted as dropped
-			l.queue.gone.Add(a.queue.gone.Load())
+			l.queue.totalDropped.Add(a.queue.totalDropped.Load())
 		}
 	}
 }
 
 // Reopen reopens the access logs' paths, after the old files have been moved away. A log whose new file cannot be
-// opened keeps the old one, and retries. Reopen waits at most [missing.Patience] for each file.
+// opened keeps the old one, and retries. Reopen waits at most [missing.AwaitTimeout] for each file.
 func (l *Log) Reopen() (err error) {
 	for _, a := range l.accessFiles() {
 		select {
 		case failure := <-a.out.reopenInBackground():
 			err = errors.Join(err, failure)
-		case <-time.After(missing.Patience):
+		case <-time.After(missing.AwaitTimeout):
 		}
 	}
 	return err

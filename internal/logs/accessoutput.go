@@ -27,9 +27,9 @@ type accessOutput struct {
 	progress atomic.Int64 // whole lines that the Write in progress has written
 
 	// Owned by the caller of Write.
-	checkedEnd    bool        // see endCutLine
-	cutAt         fs.FileInfo // the file's state after a failed write, or nil
-	saidUnrotated bool
+	checkedEnd       bool        // see endPartialLine
+	afterFailedWrite fs.FileInfo // the file's state after a failed write, or nil
+	warnedUnrotated  bool
 
 	opening      sync.Mutex // held while the path is opened, which may block; taken before mu
 	awaitsReader bool       // the last attempt to open the path found a pipe without a reader
@@ -110,12 +110,12 @@ func (o *accessOutput) prepare(size int) bool {
 func (o *accessOutput) writeNext(p []byte, n int) (int, error) {
 	file, isStream := o.current()
 	if !o.checkedEnd && !isStream && n == 0 {
-		if err := o.endCutLine(file); err != nil {
+		if err := o.endPartialLine(file); err != nil {
 			return n, fmt.Errorf("access log: %w", err)
 		}
 	}
 	o.checkedEnd = true
-	if o.cutAt != nil && !isUnchanged(file, o.cutAt) {
+	if o.afterFailedWrite != nil && !isUnchanged(file, o.afterFailedWrite) {
 		n = bytes.LastIndexByte(p[:n], '\n') + 1
 	}
 	next := p[n:]
@@ -123,15 +123,15 @@ func (o *accessOutput) writeNext(p []byte, n int) (int, error) {
 		next = atomicPrefix(next)
 	}
 	written, err := file.Write(next)
-	if o.cutAt = nil; err != nil {
-		o.cutAt, _ = file.Stat()
+	if o.afterFailedWrite = nil; err != nil {
+		o.afterFailedWrite, _ = file.Stat()
 		err = fmt.Errorf("access log: %w", err)
 	}
 	return n + written, err
 }
 
-// endCutLine ends a line that an earlier process has left unfinished in a regular file.
-func (o *accessOutput) endCutLine(file *os.File) (err error) {
+// endPartialLine ends a line that an earlier process has left unfinished in a regular file.
+func (o *accessOutput) endPartialLine(file *os.File) (err error) {
 	if endsInsideLine(o.path, file) {
 		_, err = file.WriteString("\n")
 	}

@@ -146,7 +146,7 @@ func TestCutLineIsCompletedOrRepeated(t *testing.T) {
 		path := filepath.Join(t.TempDir(), "access.log")
 		must(t, os.WriteFile(path, []byte(batch[:cut]), 0o600))
 		o := openOutput(t, path)
-		o.cutAt = testkit.Must(os.Stat(path))
+		o.afterFailedWrite = testkit.Must(os.Stat(path))
 		must(t, meanwhile(path))
 		if n, err := o.writeNext([]byte(batch), cut); n != len(batch) || err != nil || read(path) != want {
 			t.Errorf("got %q, %d, %v, want %q", read(path), n, err, want)

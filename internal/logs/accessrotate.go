@@ -33,12 +33,12 @@ func (o *accessOutput) rotate(file *os.File, info fs.FileInfo) {
 	defer unlock()
 	named, err := os.Lstat(o.path)
 	if err == nil && !named.Mode().IsRegular() {
-		o.sayUnrotated(fmt.Errorf("%s is a link", o.path))
+		o.warnUnrotated(fmt.Errorf("%s is a link", o.path))
 		return
 	}
 	if err == nil && os.SameFile(named, info) { // otherwise somebody else has rotated it
 		if err := backUp(o.path); err != nil {
-			o.sayUnrotated(err)
+			o.warnUnrotated(err)
 			return
 		}
 		createLike(o.path, info)
@@ -48,9 +48,9 @@ func (o *accessOutput) rotate(file *os.File, info fs.FileInfo) {
 	}
 }
 
-func (o *accessOutput) sayUnrotated(err error) {
-	if !o.saidUnrotated {
-		o.saidUnrotated = true
+func (o *accessOutput) warnUnrotated(err error) {
+	if !o.warnedUnrotated {
+		o.warnedUnrotated = true
 		o.log.Warn("access log not rotated", "err", err, "remedy", "it keeps growing, so rotate it with logrotate")
 	}
 }

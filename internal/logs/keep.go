@@ -86,7 +86,7 @@ func (l *Log) Resume(state []byte) error {
 // restored, because their baseline deducts what has been counted by then.
 func (l *Log) ReportUnwritten() {
 	if n := l.unwritten.Swap(0); n > 0 {
-		l.queue.gone.Add(uint64(n))
+		l.queue.totalDropped.Add(uint64(n))
 		l.logger.Warn(droppedText(int(n)), "reason", "they were still waiting for their output at the upgrade")
 	}
 }

@@ -103,11 +103,11 @@ func (l *Log) Metrics(e metrics.Emitter) {
 	for i, name := range []string{"debug", "info", "warn", "error"} {
 		e.Value(metrics.LogMessages, float64(l.counts[i].Load()), name)
 	}
-	gone := l.queue.gone.Load()
+	gone := l.queue.totalDropped.Load()
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for _, a := range l.files {
-		gone += a.queue.gone.Load()
+		gone += a.queue.totalDropped.Load()
 	}
 	e.Value(metrics.LogDropped, float64(gone))
 }

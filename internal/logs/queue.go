@@ -17,17 +17,17 @@ import (
 // pipe or a full disk. Write only enqueues, and one goroutine writes to the output. Lines that do not fit are dropped
 // and counted, and a notice with the count is written in their place.
 type queue struct {
-	out    io.Writer
-	notice func(dropped int) []byte // formats the line that reports dropped lines
-	wake   chan struct{}            // wakes the writer; closed by Close
-	delay  *time.Timer              // flushes a partial batch after batchDelay
-	stages *stages
-	ended  chan struct{}
-	gone   atomic.Uint64 // total of the lines that were dropped or failed to be written
+	out          io.Writer
+	notice       func(dropped int) []byte // formats the line that reports dropped lines
+	wake         chan struct{}            // wakes the writer; closed by Close
+	delay        *time.Timer              // flushes a partial batch after batchDelay
+	stages       *stages
+	ended        chan struct{}
+	totalDropped atomic.Uint64 // total of the lines that were dropped or failed to be written
 
 	// Owned by run.
-	lost int  // dropped or failed lines that no notice has reported yet
-	cut  bool // the last line was written only in part
+	unreported  int  // dropped or failed lines that no notice has reported yet
+	partialLine bool // the last line was written only in part
 
 	mu      sync.Mutex
 	waiting *buffers.Buffer // the queued lines, or nil
@@ -89,7 +89,7 @@ func (b batched) Write(p []byte) (int, error) {
 	}
 	switch staged := b.stages.add(striped.Index(), p); {
 	case staged >= stageBytes+batchBytes:
-		b.hurry()
+		b.flushNow()
 	case staged >= stageBytes && b.mu.TryLock():
 		defer b.mu.Unlock()
 		b.unstage()
@@ -113,7 +113,7 @@ func (q *queue) add(p []byte, urgent bool) {
 	case q.closed:
 	case q.dropped > 0 || q.lines+n > maxLines || q.bytes+len(p) > maxBytes:
 		q.dropped += n
-		q.gone.Add(uint64(n))
+		q.totalDropped.Add(uint64(n))
 		q.makeDue()
 	default:
 		first := q.waiting == nil
@@ -137,22 +137,22 @@ func (q *queue) makeDue() {
 	coalesce.Signal(q.wake)
 }
 
-// hurry is makeDue for a caller that does not hold q.mu.
-func (q *queue) hurry() {
+// flushNow is makeDue for a caller that does not hold q.mu.
+func (q *queue) flushNow() {
 	q.lock()
 	defer q.mu.Unlock()
 	q.makeDue()
 }
 
-// Close writes the queued lines, waiting at most patience. Lines written to the queue afterwards are lost.
-func (q *queue) Close(patience time.Duration) {
+// Close writes the queued lines, waiting at most timeout. Lines written to the queue afterwards are lost.
+func (q *queue) Close(timeout time.Duration) {
 	q.lock()
 	if !q.closed {
 		q.closed, q.due = true, true
 		close(q.wake)
 	}
 	q.mu.Unlock()
-	late := time.NewTimer(patience)
+	late := time.NewTimer(timeout)
 	defer late.Stop()
 	select {
 	case <-q.ended:
@@ -160,13 +160,13 @@ func (q *queue) Close(patience time.Duration) {
 	}
 }
 
-// Flush waits at most patience for all lines to be written, and returns how many are left.
-func (q *queue) Flush(patience time.Duration) (left int) {
-	for end := time.Now().Add(patience); q.busy(); time.Sleep(time.Millisecond) {
+// Flush waits at most timeout for all lines to be written, and returns how many are left.
+func (q *queue) Flush(timeout time.Duration) (left int) {
+	for end := time.Now().Add(timeout); q.busy(); time.Sleep(time.Millisecond) {
 		if !time.Now().Before(end) {
 			return q.pendingLines()
 		}
-		q.hurry()
+		q.flushNow()
 	}
 	return 0
 }
@@ -191,9 +191,9 @@ func (q *queue) run() {
 		select {
 		case _, open = <-q.wake:
 		case <-q.stages.overdue.C:
-			q.hurry()
+			q.flushNow()
 		case <-q.delay.C:
-			q.hurry()
+			q.flushNow()
 		}
 		for q.writeNext() {
 		}
@@ -218,28 +218,28 @@ func (q *queue) writeNext() bool {
 
 // put writes a batch, preceded by a notice if lines have been lost. dropped is the number of newly dropped lines.
 func (q *queue) put(batch []byte, dropped int) {
-	if q.lost += dropped; q.lost > 0 && q.fails(q.notice(q.lost)) == 0 {
-		q.lost = 0
+	if q.unreported += dropped; q.unreported > 0 && q.writeOutput(q.notice(q.unreported)) == 0 {
+		q.unreported = 0
 	}
 	switch {
-	case q.lost > 0:
+	case q.unreported > 0:
 		n := countLines(batch)
-		q.lost += n
-		q.gone.Add(uint64(n))
+		q.unreported += n
+		q.totalDropped.Add(uint64(n))
 	case len(batch) > 0:
-		q.lost = q.fails(batch)
-		q.gone.Add(uint64(q.lost))
+		q.unreported = q.writeOutput(batch)
+		q.totalDropped.Add(uint64(q.unreported))
 	}
 }
 
-// fails writes p to the output, and returns the number of lines that were not written completely.
-func (q *queue) fails(p []byte) (lines int) {
-	if q.cut {
+// writeOutput writes p to the output, and returns the number of lines that were not written completely.
+func (q *queue) writeOutput(p []byte) (lines int) {
+	if q.partialLine {
 		p = append([]byte{'\n'}, p...)
 	}
 	n, err := q.out.Write(p)
 	if n > 0 {
-		q.cut = p[n-1] != '\n'
+		q.partialLine = p[n-1] != '\n'
 	}
 	if err == nil {
 		return 0

@@ -26,7 +26,7 @@ func (m *Members) Troubles(now time.Time) (list []api.Trouble) {
 			Remedy: m.unreachedRemedy(u.Member),
 		}})
 	}
-	return slices.Concat(list, doorAlarms{m}.faults(), doorAlarms{m}.clones(), m.loopbackAlarm(), Discovery{m}.unmetSeeds(), m.releaseAlarms(now))
+	return slices.Concat(list, portAlarms{m}.faults(), portAlarms{m}.clones(), m.loopbackAlarm(), Discovery{m}.unmetSeeds(), m.releaseAlarms(now))
 }
 
 // nameOf returns the name of another member, or id if the member is unknown.

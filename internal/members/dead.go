@@ -6,8 +6,8 @@ import (
 	"github.com/kzfast/kzfast/cluster"
 )
 
-// gone removes a member that has failed or left from the balancer table and from the ACME manager.
-func (m *Members) gone(e cluster.Event) {
+// removeMember removes a member that has failed or left from the balancer table and from the ACME manager.
+func (m *Members) removeMember(e cluster.Event) {
 	id := e.Member.ID
 	m.Table.Drop(id)
 	// Gossip may declare a failure before the link times out, and then no LinkDown follows.

@@ -20,7 +20,7 @@ func TestFailureWithoutLinkDownVerifiesRelays(t *testing.T) {
 				banner: []cluster.Member{self}, // without the peer, so that nothing is printed
 			},
 		}
-		m.gone(cluster.Event{Kind: cluster.Gone, Member: peer, Members: []cluster.Member{self}, Left: left})
+		m.removeMember(cluster.Event{Kind: cluster.Gone, Member: peer, Members: []cluster.Member{self}, Left: left})
 		if verified == left {
 			t.Errorf("left: %v, relays verified: %v", left, verified)
 		}

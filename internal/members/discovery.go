@@ -52,15 +52,15 @@ func (m Discovery) CheckSeeds(context.Context) (list []api.Finding) {
 			continue
 		}
 		for _, a := range m.Joined.Missing(addrs) {
-			list = append(list, m.absent(u, a))
+			list = append(list, m.diagnoseSeed(u, a))
 		}
 	}
 	return slices.Compact(list)
 }
 
-// absent connects to the seed address a, to diagnose why no member has joined from there.
-func (m Discovery) absent(u conf.URI, a netip.AddrPort) api.Finding {
-	c, err := net.DialTimeout("tcp", a.String(), doorTimeout)
+// diagnoseSeed connects to the seed address a, to diagnose why no member has joined from there.
+func (m Discovery) diagnoseSeed(u conf.URI, a netip.AddrPort) api.Finding {
+	c, err := net.DialTimeout("tcp", a.String(), probeTimeout)
 	_, literal := u.Addr()
 	switch refused := errors.Is(err, syscall.ECONNREFUSED); {
 	case refused && !literal && !m.Joined.JoinState(a).Met:
@@ -112,10 +112,10 @@ func (m Discovery) CheckMulticast(context.Context) []api.Finding {
 	}
 	own := slices.DeleteFunc(HostAddresses(), func(a netip.Addr) bool { return !a.IsGlobalUnicast() })
 	return multicastFacts{
-		group: m.joining.Multicast, heard: m.announcers, hasKey: len(m.joining.Keys) > 0, isAlone: m.Alone(), hasMet: len(m.Joined.Others()) > 0,
+		group: m.joining.Multicast, senders: m.announcers, hasKey: len(m.joining.Keys) > 0, isAlone: m.Alone(), hasMet: len(m.Joined.Others()) > 0,
 		hasHeard:   m.Joined.Stats().Beacons[[2]string{"in", "ok"}] > 0,
 		isIPv6Only: m.Joined.Self().Addr.Addr().Is6() && !slices.ContainsFunc(own, netip.Addr.Is4),
-	}.judge()
+	}.findings()
 }
 
 // announcers returns the gateways of the given kind that recently sent an announcement. Once this member knows other
@@ -133,17 +133,17 @@ func (m Discovery) announcers(kind multicast.Sender) []netip.AddrPort {
 
 type multicastFacts struct {
 	group                       netip.AddrPort
-	heard                       func(multicast.Sender) []netip.AddrPort // returns the recent senders of one kind
+	senders                     func(multicast.Sender) []netip.AddrPort // returns the recent senders of one kind
 	hasKey, isAlone, isIPv6Only bool
 	hasMet, hasHeard            bool // whether another member has ever joined, or announced itself
 }
 
-func (f multicastFacts) judge() []api.Finding {
+func (f multicastFacts) findings() []api.Finding {
 	found := func(severity api.Severity, remedy, format string, args ...any) []api.Finding {
 		return []api.Finding{report.Finding(severity, remedy, format, args...)}
 	}
-	switch otherKey, otherName := f.heard(multicast.OtherKey), f.heard(multicast.OtherName); {
-	case len(f.heard(multicast.Member)) > 0:
+	switch otherKey, otherName := f.senders(multicast.OtherKey), f.senders(multicast.OtherName); {
+	case len(f.senders(multicast.Member)) > 0:
 		return nil
 	case f.isAlone && len(otherName) > 0:
 		return found(api.Warning, sameName, "the gateway at %s announces itself at %s with a different cluster name", otherName[0].Addr(), f.group)
@@ -154,7 +154,7 @@ func (f multicastFacts) judge() []api.Finding {
 			"the gateway at %s announces itself at %s with a different cluster name, or has a key while this member has none", otherKey[0].Addr(), f.group)
 	case f.isAlone && f.isIPv6Only:
 		return found(api.Critical, useSeeds, "this host has no IPv4 address for the group %s, and IPv6 multicast is not supported", f.group)
-	case len(f.heard(multicast.Self)) == 0:
+	case len(f.senders(multicast.Self)) == 0:
 		return found(api.Critical, "set the interface in <kz:multicast.interface>, or "+useSeeds,
 			"this member does not receive its own announcements at %s: multicast does not work on its interface", f.group)
 	case f.isAlone && f.hasMet: // alarms already report the missing members

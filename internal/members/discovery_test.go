@@ -20,16 +20,16 @@ func TestMulticastDiagnosis(t *testing.T) {
 		}
 	}
 	for want, facts := range map[string]multicastFacts{
-		"[]":                               {heard: hears(multicast.Self, multicast.Member, multicast.OtherKey), hasKey: true},
-		"different cluster key":            {heard: hears(multicast.Self, multicast.OtherKey), hasKey: true, isAlone: true},
-		"different cluster name":           {heard: hears(multicast.Self, multicast.OtherName), hasKey: true, isAlone: true},
-		"while this member has none":       {heard: hears(multicast.Self, multicast.OtherKey), isAlone: true},
-		"its own announcements":            {heard: hears(), hasMet: true, hasHeard: true},
-		"IPv6 multicast is not supported":  {heard: hears(multicast.Self), isAlone: true, isIPv6Only: true},
-		"warning no other member announce": {heard: hears(multicast.Self), hasMet: true, hasHeard: true},
-		"info no other member announce":    {heard: hears(multicast.Self), hasMet: true, hasHeard: true, isAlone: true},
+		"[]":                               {senders: hears(multicast.Self, multicast.Member, multicast.OtherKey), hasKey: true},
+		"different cluster key":            {senders: hears(multicast.Self, multicast.OtherKey), hasKey: true, isAlone: true},
+		"different cluster name":           {senders: hears(multicast.Self, multicast.OtherName), hasKey: true, isAlone: true},
+		"while this member has none":       {senders: hears(multicast.Self, multicast.OtherKey), isAlone: true},
+		"its own announcements":            {senders: hears(), hasMet: true, hasHeard: true},
+		"IPv6 multicast is not supported":  {senders: hears(multicast.Self), isAlone: true, isIPv6Only: true},
+		"warning no other member announce": {senders: hears(multicast.Self), hasMet: true, hasHeard: true},
+		"info no other member announce":    {senders: hears(multicast.Self), hasMet: true, hasHeard: true, isAlone: true},
 	} {
-		if got := fmt.Sprint(facts.judge()); !strings.Contains(got, want) {
+		if got := fmt.Sprint(facts.findings()); !strings.Contains(got, want) {
 			t.Errorf("got %s, want %q", got, want)
 		}
 	}

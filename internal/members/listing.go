@@ -47,7 +47,7 @@ func (p *listing) members(list []cluster.Member) {
 	b.WriteString("}\n")
 	lines = append(lines, mapTitle)
 	p.printed.Store(&lines)
-	p.report.Say("%s", b.String())
+	p.report.Infof("%s", b.String())
 }
 
 // mapTitle stands between the members and the balancer map.
@@ -135,12 +135,12 @@ func (p *listing) offer(before, now *balance.Advert) {
 	was, is, targets := offered(before), offered(now), p.targets()
 	for _, uri := range slices.Sorted(maps.Keys(is)) {
 		if added := report.Without(is[uri], was[uri]); len(added) > 0 {
-			p.report.Detail("Added balance URIs %s, new global list is %s", uriList(added), uriList(targets[uri]))
+			p.report.Debugf("Added balance URIs %s, new global list is %s", uriList(added), uriList(targets[uri]))
 		}
 	}
 	for _, uri := range slices.Sorted(maps.Keys(was)) {
 		if removed := report.Without(was[uri], is[uri]); len(removed) > 0 {
-			p.report.Detail("Removed balance URIs %s, new global list is %s", uriList(removed), uriList(targets[uri]))
+			p.report.Debugf("Removed balance URIs %s, new global list is %s", uriList(removed), uriList(targets[uri]))
 		}
 	}
 }
@@ -148,10 +148,10 @@ func (p *listing) offer(before, now *balance.Advert) {
 // cleanup tells support staff what the map lost with a member; last is
 // what it offered, nil for nothing.
 func (p *listing) cleanup(id string, last *balance.Advert) {
-	p.report.Detail("Cleaning up balancer cluster state for member %s", id)
+	p.report.Debugf("Cleaning up balancer cluster state for member %s", id)
 	targets := p.targets()
 	for _, uri := range slices.Sorted(maps.Keys(offered(last))) {
-		p.report.Detail("Removed balanced URIs for cluster member %s, new global list: %s", id, uriList(targets[uri]))
+		p.report.Debugf("Removed balanced URIs for cluster member %s, new global list: %s", id, uriList(targets[uri]))
 	}
 }
 

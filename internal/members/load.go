@@ -18,11 +18,11 @@ const loadPeriod = time.Second
 // Run starts the goroutines that report this member's load and rebalance its clients, and returns at once. Without a
 // cluster it only watches whether the member is full, which affects its readiness.
 func (m *Members) Run(l Load, r Room) {
-	m.Tasks.Go(func() { m.watchRoom(r) })
+	m.Tasks.Go(func() { m.watchCapacity(r) })
 	if m.Joined == nil {
 		return
 	}
-	m.Tasks.Go(func() { m.tellLoad(l) })
+	m.Tasks.Go(func() { m.reportLoad(l) })
 	m.rebalancer.start(m, l.Workers)
 	if m.claims != nil {
 		m.Tasks.Go(m.settle)
@@ -47,10 +47,10 @@ type Load struct {
 	Outcomes map[string]*outcomes.Recorder // the recorders of the balanced services, by service name
 }
 
-// tellLoad sends a load sample to the other members every loadPeriod, until the generation ends. A sample consists of
+// reportLoad sends a load sample to the other members every loadPeriod, until the generation ends. A sample consists of
 // the session count as a varint, the clients that have arrived since the previous sample (see [balance.Arrivals]), a
 // [Share], and an [outcomes.Report].
-func (m *Members) tellLoad(l Load) {
+func (m *Members) reportLoad(l Load) {
 	t := time.NewTicker(loadPeriod)
 	defer t.Stop()
 	for {
@@ -109,21 +109,21 @@ type Room interface {
 	AtLimit() <-chan struct{}
 }
 
-// roomPeriod is how often a member at its limit checks whether it is full.
-const roomPeriod = 100 * time.Millisecond
+// capacityCheckPeriod is how often a member at its limit checks whether it is full.
+const capacityCheckPeriod = 100 * time.Millisecond
 
-// roomAgain is how long a full member must have free capacity before it advertises that. The delay prevents flapping,
+// capacityRecoveryDelay is how long a full member must have free capacity before it advertises that. The delay prevents flapping,
 // since each change sends an advert to every member.
-const roomAgain = time.Second
+const capacityRecoveryDelay = time.Second
 
-// watchRoom advertises when the member becomes full and when it has capacity again. It runs until the generation ends.
-func (m *Members) watchRoom(r Room) {
+// watchCapacity advertises when the member becomes full and when it has capacity again. It runs until the generation ends.
+func (m *Members) watchCapacity(r Room) {
 	var last time.Time // when the member was last at its limit
-	for m.Tasks.Pause(roomPeriod); m.Tasks.Ctx.Err() == nil; m.Tasks.Pause(roomPeriod) {
+	for m.Tasks.Pause(capacityCheckPeriod); m.Tasks.Ctx.Err() == nil; m.Tasks.Pause(capacityCheckPeriod) {
 		if !r.HasRoom() {
 			last = time.Now()
 		}
-		full := time.Since(last) < roomAgain
+		full := time.Since(last) < capacityRecoveryDelay
 		m.Own.setFull(full)
 		if !full {
 			select {

@@ -26,7 +26,7 @@ func (m eventLog) started(self cluster.Member) {
 		m.Log.Info("Cluster Member started", "event", "cluster.started", "member", self.ID, "addr", self.Addr.String())
 		return
 	}
-	m.Report.Mark("cluster.started", "Cluster Member started: IP Address: %s; Port: %d; id: %s", self.Addr.Addr(), self.Addr.Port(), self.ID)
+	m.Report.Eventf("cluster.started", "Cluster Member started: IP Address: %s; Port: %d; id: %s", self.Addr.Addr(), self.Addr.Port(), self.ID)
 }
 
 func (m eventLog) memberUp(e cluster.Event, restarted bool) {
@@ -39,12 +39,12 @@ func (m eventLog) memberUp(e cluster.Event, restarted bool) {
 		m.Log.Info("Cluster member "+id+" is now online", "event", "cluster.member_up", "members", len(e.Members))
 		return
 	}
-	m.Report.Mark("cluster.member_up", "Cluster member %s is now online", id)
+	m.Report.Eventf("cluster.member_up", "Cluster member %s is now online", id)
 	if restarted {
-		m.Report.Detail("Cluster member %s restarted", id)
+		m.Report.Debugf("Cluster member %s restarted", id)
 	}
-	m.Report.Detail("Firing member added for : %s", id)
-	m.Report.Say("Member Added")
+	m.Report.Debugf("Firing member added for : %s", id)
+	m.Report.Infof("Member Added")
 	m.Listing.Print()
 }
 
@@ -61,14 +61,14 @@ func (m eventLog) memberDown(e cluster.Event, last *balance.Advert) {
 		m.Log.Log(context.Background(), level, "Cluster member "+id+" has gone down", "event", "cluster.member_down", "reason", reason, "members", len(e.Members))
 		return
 	}
-	m.Report.Mark("cluster.member_down", "Cluster member %s has gone down", id)
+	m.Report.Eventf("cluster.member_down", "Cluster member %s has gone down", id)
 	if e.Left {
-		m.Report.Detail("Cluster member %s has left", id)
+		m.Report.Debugf("Cluster member %s has left", id)
 	}
-	m.Report.Say("Cluster member %s is down", id)
+	m.Report.Infof("Cluster member %s is down", id)
 	m.Listing.cleanup(id, last)
-	m.Report.Detail("Firing member removed for: %s", id)
-	m.Report.Say("Member Removed")
+	m.Report.Debugf("Firing member removed for: %s", id)
+	m.Report.Infof("Member Removed")
 }
 
 // departure returns the log level and the reason for a member's departure: left, restarted or failed.
@@ -85,7 +85,7 @@ func departure(e cluster.Event) (slog.Level, string) {
 // left logs that this member has left the cluster. The plain log omits this, because its shutdown line implies it.
 func (m eventLog) left() {
 	if !m.Report.Plain.Load() {
-		m.Report.Say("Member Removed")
+		m.Report.Infof("Member Removed")
 		m.Listing.Print()
 	}
 }

@@ -191,7 +191,7 @@ func (m *Members) onEvent(e cluster.Event) {
 	case cluster.Online:
 		m.online(e)
 	case cluster.Gone:
-		m.gone(e)
+		m.removeMember(e)
 	case cluster.Changed:
 		m.changed(e)
 	case cluster.Load:
@@ -258,7 +258,7 @@ func (m *Members) offered(id string, a *balance.Advert) {
 		}
 	}
 	if a.State == balance.Draining && (was == nil || was.State != balance.Draining) {
-		m.Report.Mark("cluster.member_draining", "Cluster member %s is draining", id)
+		m.Report.Eventf("cluster.member_draining", "Cluster member %s is draining", id)
 	}
 	m.Listing.soon()
 }

@@ -71,7 +71,7 @@ func (m *Members) everyAddress(ctx context.Context, host string) (all []netip.Ad
 	for {
 		found, err := m.Dialer.Names.Query(ctx, host)
 		before := len(all)
-		if all = resolver.InOrder(append(all, found...)); err != nil || len(all) == before {
+		if all = resolver.IPv4First(append(all, found...)); err != nil || len(all) == before {
 			return all
 		}
 	}

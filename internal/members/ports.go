@@ -16,7 +16,7 @@ type portState struct {
 	passes   int    // successful probes since then; one is not enough, since a host name may have several addresses
 }
 
-func (p *portState) isFaulty() bool { return p.failures >= doorFailures || p.leadsTo != "" }
+func (p *portState) isFaulty() bool { return p.failures >= probeFailureThreshold || p.leadsTo != "" }
 
 // isUndecided reports whether a port is between healthy and faulty, so that a few more probes will decide.
 func (s portStates) isUndecided() bool {
@@ -28,53 +28,53 @@ func (s portStates) isUndecided() bool {
 	return false
 }
 
-// keepOnly forgets the state of all ports that are not in doors.
-func (e *doorState) keepOnly(doors []balance.Door) {
-	maps.DeleteFunc(e.ports, func(d balance.Door, _ *portState) bool { return !slices.Contains(doors, d) })
-	maps.DeleteFunc(e.open, func(d balance.Door, _ bool) bool { return !slices.Contains(doors, d) })
+// keepOnly forgets the state of all ports that are not in endpoints.
+func (e *memberProbeState) keepOnly(endpoints []balance.Door) {
+	maps.DeleteFunc(e.ports, func(d balance.Door, _ *portState) bool { return !slices.Contains(endpoints, d) })
+	maps.DeleteFunc(e.open, func(d balance.Door, _ bool) bool { return !slices.Contains(endpoints, d) })
 }
 
 // record applies the result of a probe, and reports whether the port is now faulty.
 func (s portStates) record(r probeResult) (isFaulty bool) {
-	p := s[r.door]
+	p := s[r.endpoint]
 	if p == nil {
 		p = new(portState)
-		s[r.door] = p
+		s[r.endpoint] = p
 	}
 	switch {
 	case r.leadsTo != "":
 		*p = portState{leadsTo: r.leadsTo}
 	case r.err != nil:
-		if p.failures, p.passes = p.failures+1, 0; p.failures >= doorFailures {
+		if p.failures, p.passes = p.failures+1, 0; p.failures >= probeFailureThreshold {
 			p.leadsTo = ""
 		}
-	case p.leadsTo != "" && p.passes+1 < doorFailures:
+	case p.leadsTo != "" && p.passes+1 < probeFailureThreshold:
 		p.failures, p.passes = 0, p.passes+1
 	default:
-		delete(s, r.door)
+		delete(s, r.endpoint)
 		return false
 	}
 	return p.isFaulty()
 }
 
-// judgePort records the result of a probe, and logs when relays stop or resume.
-func (k *doorWatch) judgePort(e *doorState, r probeResult) {
+// applyPortResult records the result of a probe, and logs when relays stop or resume.
+func (k *portWatcher) applyPortResult(e *memberProbeState, r probeResult) {
 	if r.err == nil {
-		e.open[r.door] = true
+		e.open[r.endpoint] = true
 	}
-	before := e.ports[r.door]
+	before := e.ports[r.endpoint]
 	wasFaulty := before != nil && before.isFaulty()
 	switch isFaulty := e.ports.record(r); {
 	case isFaulty && !wasFaulty:
-		k.log.Info("relays to member stopped", "member", e.Member, "host", r.door.Host, "port", r.door.Port, "answered", r.leadsTo, "err", r.err)
+		k.log.Info("relays to member stopped", "member", e.Member, "host", r.endpoint.Host, "port", r.endpoint.Port, "answered", r.leadsTo, "err", r.err)
 	case wasFaulty && !isFaulty:
-		k.log.Info("relays to member resumed", "member", e.Member, "host", r.door.Host, "port", r.door.Port)
+		k.log.Info("relays to member resumed", "member", e.Member, "host", r.endpoint.Host, "port", r.endpoint.Port)
 	}
 }
 
 // faults returns the member's ports to which no clients are relayed. A port may be closed to other members on purpose,
 // so its fault matters only if the port used to be open, or if clients were relayed to a member without any open port.
-func (e *doorState) faults() (list []balance.DoorFault) {
+func (e *memberProbeState) faults() (list []balance.DoorFault) {
 	for _, d := range e.Doors {
 		if p := e.ports[d]; p != nil && p.isFaulty() {
 			wasOpen, wasNeeded := e.open[d] || e.failures > 0, len(e.open) == 0 && e.Relayed > 0

@@ -27,14 +27,14 @@ const maxProbeResponse = 1024
 
 // A probeResult is the result of probing one client port.
 type probeResult struct {
-	door    balance.Door
-	leadsTo string // the ID of the wrong member that responded, or ""
-	err     error
+	endpoint balance.Door
+	leadsTo  string // the ID of the wrong member that responded, or ""
+	err      error
 }
 
-// tryDoors probes each client port of a member.
-func (r *reach) tryDoors(c balance.Contact) answer {
-	a := answer{member: c.Member}
+// probePorts probes each client port of a member.
+func (r *prober) probePorts(c balance.Contact) memberProbeResult {
+	a := memberProbeResult{member: c.Member}
 	for i := range c.Doors {
 		p := r.probe(c, i)
 		a.results = append(a.results, p)
@@ -48,15 +48,15 @@ func (r *reach) tryDoors(c balance.Contact) answer {
 
 // probe checks which member responds at port number i in c's list. If it is the wrong member, probe repeats the request
 // with the path of a target, because a load balancer may route by path, or the two members may share the target.
-func (r *reach) probe(c balance.Contact, i int) probeResult {
-	p := probeResult{door: c.Doors[i]}
-	addr, err := r.addressOf(p.door)
+func (r *prober) probe(c balance.Contact, i int) probeResult {
+	p := probeResult{endpoint: c.Doors[i]}
+	addr, err := r.addressOf(p.endpoint)
 	if p.err = err; err != nil {
 		return p
 	}
 	for _, path := range []string{"*", c.Paths[i]} {
 		var tag string
-		tag, p.err = r.ask(addr, p.door, path)
+		tag, p.err = r.sendProbe(addr, p.endpoint, path)
 		if p.leadsTo = r.identify(tag); p.leadsTo == "" || p.leadsTo == c.Member {
 			p.leadsTo = ""
 			break
@@ -66,15 +66,15 @@ func (r *reach) probe(c balance.Contact, i int) probeResult {
 }
 
 // Try probes a client port. A response from any member counts as success.
-func (r *reach) Try(d balance.Door) error {
+func (r *prober) Try(d balance.Door) error {
 	addr, err := r.addressOf(d)
 	if err == nil {
-		_, err = r.ask(addr, d, "*")
+		_, err = r.sendProbe(addr, d, "*")
 	}
 	return err
 }
 
-func (r *reach) addressOf(d balance.Door) (netip.AddrPort, error) {
+func (r *prober) addressOf(d balance.Door) (netip.AddrPort, error) {
 	addr, ok := r.dial.Address(d.Host, d.Port)
 	if !ok {
 		return addr, fmt.Errorf("the address of %s is not known", d.Host)
@@ -82,13 +82,13 @@ func (r *reach) addressOf(d balance.Door) (netip.AddrPort, error) {
 	return addr, nil
 }
 
-// ask sends an OPTIONS request to a client port, and returns the [front.MemberHeader] of the response, if any. It waits
+// sendProbe sends an OPTIONS request to a client port, and returns the [front.MemberHeader] of the response, if any. It waits
 // for a response, because the kernel keeps accepting connections for a stopped process.
 //
 // Over TLS, the first byte of the handshake counts as a response, since a busy member may be slow with the rest and
 // still serve its clients. So does a rejected handshake, since the member may require a client certificate. The
 // server's certificate is not verified, because the probe sends nothing secret.
-func (r *reach) ask(addr netip.AddrPort, d balance.Door, path string) (tag string, err error) {
+func (r *prober) sendProbe(addr netip.AddrPort, d balance.Door, path string) (tag string, err error) {
 	c, err := r.connect(addr)
 	if err != nil {
 		return "", err
@@ -130,11 +130,11 @@ func (s *State) memberWithTag(tag string) string {
 	return ""
 }
 
-func (r *reach) connect(addr netip.AddrPort) (net.Conn, error) {
+func (r *prober) connect(addr netip.AddrPort) (net.Conn, error) {
 	if r.transport != nil {
-		return r.transport.DialTimeout(addr.String(), doorTimeout)
+		return r.transport.DialTimeout(addr.String(), probeTimeout)
 	}
-	ctx, cancel := runclock.WithTimeout(r.tasks.Ctx, doorTimeout)
+	ctx, cancel := runclock.WithTimeout(r.tasks.Ctx, probeTimeout)
 	defer cancel()
 	return r.dial.Names.Dial(ctx, new(net.Dialer), "tcp", addr)
 }
@@ -149,7 +149,7 @@ type probeConn struct {
 
 func (c *probeConn) Read(p []byte) (int, error) {
 	if !c.responded {
-		c.deadline = runclock.Now().Add(doorTimeout)
+		c.deadline = runclock.Now().Add(probeTimeout)
 	}
 	for {
 		_ = c.SetDeadline(time.Now().Add(runclock.Until(c.deadline)))
@@ -162,15 +162,15 @@ func (c *probeConn) Read(p []byte) (int, error) {
 }
 
 // Check probes the client ports of all other members, and reports the unreachable ones to [admin.Doctor].
-func (r *reach) Check(context.Context) []api.Finding {
+func (r *prober) Check(context.Context) []api.Finding {
 	var (
-		mu    sync.Mutex
-		tries sync.WaitGroup
-		list  []api.Finding
+		mu     sync.Mutex
+		probes sync.WaitGroup
+		list   []api.Finding
 	)
 	for _, c := range r.table.Contacts() {
 		for _, d := range c.Doors {
-			tries.Go(func() {
+			probes.Go(func() {
 				if err := r.panics.Run("probe of a client port", func() error { return r.Try(d) }); err != nil {
 					mu.Lock()
 					defer mu.Unlock()
@@ -180,6 +180,6 @@ func (r *reach) Check(context.Context) []api.Finding {
 			})
 		}
 	}
-	tries.Wait()
+	probes.Wait()
 	return list
 }

@@ -17,7 +17,7 @@ type State struct {
 	Joined   *cluster.Cluster // nil for a standalone gateway
 	Table    *balance.Directory
 	Own      *Advert
-	Reach    *reach
+	Reach    *prober
 	Listing  *listing
 	Arrivals balance.Arrivals
 
@@ -42,7 +42,7 @@ func newState(id string, o *Options) *State {
 	s.Arrivals.Start()
 	s.Table = balance.New(balance.Options{SelfID: id, Logger: o.Log})
 	s.Listing = &listing{log: o.Log, report: o.Report, tasks: o.Lifetime, table: s.Table}
-	s.Reach = newReach(&dial.Dialer{Log: o.Log, Tasks: o.Lifetime, Names: o.Dialer.Names}, s.Table, o.Panics)
+	s.Reach = newProber(&dial.Dialer{Log: o.Log, Tasks: o.Lifetime, Names: o.Dialer.Names}, s.Table, o.Panics)
 	s.Reach.transport, s.Reach.identify = o.Transport, s.memberWithTag
 	s.Own = &Advert{member: id, table: s.Table, listing: s.Listing, off: make(map[[2]string]bool), send: s.advertise}
 	return s

@@ -16,7 +16,7 @@ type Verdicts struct{ *Members }
 // once.
 func (v Verdicts) Troubles(time.Time) (list []api.Trouble) {
 	for _, x := range v.Table.Diagnoses() {
-		if x.Illness != balance.Active {
+		if x.Condition != balance.Active {
 			list = append(list, api.Trouble{Alarm: v.alarm(&x)})
 		}
 	}
@@ -28,13 +28,13 @@ func (v Verdicts) alarm(x *balance.Diagnosis) api.Alarm {
 	a := api.Alarm{Severity: api.Warning, About: x.Member}
 	switch {
 	case x.IsAvoided:
-		a.Text = fmt.Sprintf("member %s is avoided: %s", name, x.Symptom())
+		a.Text = fmt.Sprintf("member %s is avoided: %s", name, x.Reason())
 	case v.Config.Gateway.ObservesIllMembers:
-		a.Text = fmt.Sprintf("member %s is ill: %s; it still gets clients, because <kz:ill.members> is observe", name, x.Symptom())
+		a.Text = fmt.Sprintf("member %s is ill: %s; it still gets clients, because <kz:ill.members> is observe", name, x.Reason())
 	default:
-		a.Text = fmt.Sprintf("member %s is ill: %s", name, x.Symptom())
+		a.Text = fmt.Sprintf("member %s is ill: %s", name, x.Reason())
 	}
-	if x.Illness == balance.Unreached {
+	if x.Condition == balance.Unreached {
 		a.Name, a.Remedy = "member_unreached", v.unreachedRemedy(x.Member)
 		return a
 	}
@@ -57,7 +57,7 @@ func (s *State) ShowOutcomes(list []api.Member) {
 		}
 		list[i].Success, list[i].Avoided = x.SuccessRate(), ""
 		if x.IsAvoided {
-			list[i].Avoided = x.Symptom()
+			list[i].Avoided = x.Reason()
 		}
 	}
 }
@@ -71,7 +71,7 @@ func (p *listing) logVerdicts() {
 		avoided[x.Member] = x.IsAvoided
 		switch {
 		case x.IsAvoided && !p.avoided[x.Member]:
-			p.log.Warn("member avoided", "event", "balancer.member_avoided", "member", x.Member, "reason", x.Symptom())
+			p.log.Warn("member avoided", "event", "balancer.member_avoided", "member", x.Member, "reason", x.Reason())
 		case !x.IsAvoided && p.avoided[x.Member]:
 			p.log.Info("member readmitted", "event", "balancer.member_readmitted", "member", x.Member)
 		}

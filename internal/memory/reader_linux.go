@@ -26,10 +26,10 @@ func (r *reader) read(path string) ([]byte, error) {
 }
 
 // readNumber reads a file that holds one number. If the file holds none, for example "max", it returns the argument
-// otherwise.
-func (r *reader) readNumber(path string, otherwise int64) (int64, error) {
+// fallback.
+func (r *reader) readNumber(path string, fallback int64) (int64, error) {
 	text, err := r.read(path)
-	return number(text, otherwise), err
+	return number(text, fallback), err
 }
 
 // field returns the number in the line that begins with name, or 0.
@@ -42,14 +42,14 @@ func field(text []byte, name string) int64 {
 	return 0
 }
 
-func number(text []byte, otherwise int64) int64 {
+func number(text []byte, fallback int64) int64 {
 	word, _, _ := bytes.Cut(bytes.TrimSpace(text), []byte(" "))
 	if len(word) == 0 || word[0] < '0' || word[0] > '9' {
-		return otherwise
+		return fallback
 	}
 	n, err := strconv.ParseInt(string(word), 10, 64)
 	if err != nil {
-		return otherwise
+		return fallback
 	}
 	return n
 }

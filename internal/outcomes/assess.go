@@ -31,9 +31,9 @@ type Verdict struct {
 	// fail too.
 	Control Control
 
-	// HasHadItsTurns is set while a member has less load than the others although it gets far more new clients. It may
+	// ExceedsShare is set while a member has less load than the others although it gets far more new clients. It may
 	// be dropping them, so balancing by load must not prefer it.
-	HasHadItsTurns bool
+	ExceedsShare bool
 }
 
 // A Control says which clients of a failing member a balancer may send to other members as a control group, to see

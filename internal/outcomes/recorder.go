@@ -19,10 +19,10 @@ type Recorder struct {
 	buckets  [numBuckets]bucket // by the tick in which a client began
 	seen     addressSet         // addresses of all clients so far
 
-	mu       sync.Mutex
-	settled  uint32 // the first tick that has not settled
-	estimate Estimate
-	victims  addressSet // addresses of the clients in the estimate's streak of failures
+	mu          sync.Mutex
+	settled     uint32 // the first tick that has not settled
+	estimate    Estimate
+	failedAddrs addressSet // addresses of the clients in the estimate's streak of failures
 }
 
 // A bucket counts the clients that began in one tick. Those that are dialing or open have no outcome yet.
@@ -31,11 +31,11 @@ type bucket struct {
 
 	limit atomic.Uint32 // a Limit; see Recorder.NoteLimit
 
-	dialers, victims addressSet // addresses of the clients that have dialed, and of those that have failed
+	dialers, failedAddrs addressSet // addresses of the clients that have dialed, and of those that have failed
 }
 
 func (b *bucket) fail(client Client) {
-	b.victims.add(client)
+	b.failedAddrs.add(client)
 	b.failed.Add(1)
 }
 
@@ -106,7 +106,7 @@ func (r *Recorder) EndStreak() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.estimate.Streak, r.estimate.LastFailure = 0, time.Time{}
-	r.victims.clear()
+	r.failedAddrs.clear()
 }
 
 // Settle begins the next tick, and returns the estimate. Clients settle in the order of their starts, as soon as all
@@ -120,7 +120,7 @@ func (r *Recorder) Settle(now time.Time) Estimate {
 		if age <= settleTicks && b.open.Load()+b.dialing.Load() > 0 {
 			break
 		}
-		r.estimate.Add(b.take(now.Add(-time.Duration(age)*Tick), &r.victims))
+		r.estimate.Add(b.take(now.Add(-time.Duration(age)*Tick), &r.failedAddrs))
 	}
 	r.estimate.Attempts += uint16(r.attempts.Swap(0))
 
@@ -137,7 +137,7 @@ func (r *Recorder) Settle(now time.Time) Estimate {
 			break
 		}
 	}
-	if r.seen.isFull() && !r.victims.isFull() {
+	if r.seen.isFull() && !r.failedAddrs.isFull() {
 		e.Streak = min(e.Streak, minStreak-1) // enough to stop rebalancing, but too short for a verdict at any member
 	}
 	return e
@@ -145,8 +145,8 @@ func (r *Recorder) Settle(now time.Time) Estimate {
 
 // take empties b, and returns its outcomes. Sessions that are still open count as successes. Clients that are still
 // dialing count as failures, unless the bucket has a success, which shows that they are only slow. take also updates
-// victims, the addresses in the current streak of failures.
-func (b *bucket) take(at time.Time, victims *addressSet) Batch {
+// failedAddrs, the addresses in the current streak of failures.
+func (b *bucket) take(at time.Time, failedAddrs *addressSet) Batch {
 	batch := Batch{
 		At:         at,
 		Successes:  int(max(b.open.Swap(0), 0) + b.succeeded.Swap(0)),
@@ -157,13 +157,13 @@ func (b *bucket) take(at time.Time, victims *addressSet) Batch {
 	dialing := int(max(b.dialing.Swap(0), 0))
 	if dialing > 0 && batch.Successes == 0 {
 		batch.Failures += dialing
-		victims.addAll(&b.dialers)
+		failedAddrs.addAll(&b.dialers)
 	}
-	victims.addAll(&b.victims)
+	failedAddrs.addAll(&b.failedAddrs)
 	if batch.Successes > 0 {
-		victims.clear()
+		failedAddrs.clear()
 	}
 	b.dialers.clear()
-	b.victims.clear()
+	b.failedAddrs.clear()
 	return batch
 }

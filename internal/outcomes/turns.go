@@ -54,7 +54,7 @@ func countTurns(list []Assessment, members []Evidence) {
 	}
 }
 
-// boundTurns sets HasHadItsTurns in list. A member's share of new clients has two parts: the clients that its own
+// boundTurns sets ExceedsShare in list. A member's share of new clients has two parts: the clients that its own
 // balancer serves locally, and its fraction of the rest, which is estimated from this balancer's picks. Clients that
 // connect to the member's own URL directly do not count.
 func boundTurns(list []Assessment, members []Evidence) {
@@ -72,6 +72,6 @@ func boundTurns(list []Assessment, members []Evidence) {
 		entered := t.entered / max(attempts, 1)
 		share := entered + (1-entered)*t.sent/max(placed, 1)
 		isEmptier := n*float64(members[i].Conns) < conns
-		list[i].HasHadItsTurns = isEmptier && !t.isFilling() && n*share > maxTurns && !list[i].IsAvoided
+		list[i].ExceedsShare = isEmptier && !t.isFilling() && n*share > maxTurns && !list[i].IsAvoided
 	}
 }

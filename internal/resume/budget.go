@@ -62,14 +62,14 @@ func account(s Session, bytes int) {
 	if !c.charge(bytes) {
 		return
 	}
-	c.table.shed()
+	c.table.evictWhileScarce()
 	if c.charged > 0 && c.table.registry.pressure() == spent {
 		evict(s)
 	}
 }
 
-// shed evicts waiting sessions while memory is scarce, in the order of their ranks over all loops.
-func (t *Table) shed() {
+// evictWhileScarce evicts waiting sessions while memory is scarce, in the order of their ranks over all loops.
+func (t *Table) evictWhileScarce() {
 	for p := t.registry.pressure(); p >= scarce; p = t.registry.pressure() {
 		if other := t.registry.tableWithOldest(); other != t {
 			other.postShed()
@@ -88,7 +88,7 @@ func (t *Table) postShed() {
 	if t.oldest.Load() != noRank && t.isShedding.CompareAndSwap(false, true) {
 		t.w.Loop.Post(func() {
 			t.isShedding.Store(false)
-			t.shed()
+			t.evictWhileScarce()
 		})
 	}
 }

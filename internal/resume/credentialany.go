@@ -32,7 +32,7 @@ func (c Credentials) appendAny(head *http1.Request) Credentials {
 		}
 	}
 	headersLen, cookies := len(c), 0
-	eachPart(head, func(at place, name, value []byte) {
+	eachPart(head, func(at location, name, value []byte) {
 		if at != inCookie || cookies == maxCredentials || !looksRandom(value) {
 			return
 		}
@@ -45,7 +45,7 @@ func (c Credentials) appendAny(head *http1.Request) Credentials {
 		return c
 	}
 	least := leastBoundCookie(head)
-	eachPart(head, func(at place, name, value []byte) {
+	eachPart(head, func(at location, name, value []byte) {
 		if at == inCookie && len(value) > 0 && classOf(name) >= least && len(c) < maxCredentials*digestLen {
 			c = c.and(digestOf(at, name, value))
 		}

@@ -170,7 +170,7 @@ func TestStrangerCannotEndAnAbsentMCPListener(t *testing.T) {
 	src, v := o.beginStream(false, time.Time{})
 	(&Terms{Reader: mcpListener, Credentials: Credentials{}.appendAny(headWith(t, "Authorization: ann"))}).Apply(v.visitor)
 	src.write("data: 1\n\n")
-	v.visitor.Left()
+	v.visitor.Disconnected()
 	head := headWith(t, "Last-Event-ID: "+dispatched(v.body.String())[0].id)
 	r := ParseRequest(head)
 	s := o.Find(r.ID).(*Stream)

@@ -57,7 +57,7 @@ func classOf(cookie []byte) cookieClass {
 // no recognizable login, any unknown cookie may be one.
 func leastBoundCookie(head *http1.Request) cookieClass {
 	least := unknownCookie
-	eachPart(head, func(at place, name, _ []byte) {
+	eachPart(head, func(at location, name, _ []byte) {
 		if least < loginCookie && (at == inCookie && classOf(name) == loginCookie || at == inHeader && http1.EqualFold(name, "Authorization")) {
 			least = loginCookie
 		}
@@ -65,7 +65,7 @@ func leastBoundCookie(head *http1.Request) cookieClass {
 	return least
 }
 
-func isCredential(at place, name []byte, rule *mode.Credentials, least cookieClass) bool {
+func isCredential(at location, name []byte, rule *mode.Credentials, least cookieClass) bool {
 	switch at {
 	case inHeader:
 		return http1.IsOneOf(name, rule.Headers...) || !rule.Explicit && http1.IsOneOf(name, loginHeaders...)

@@ -31,30 +31,30 @@ const (
 	maxCookies     = 512 // cookies examined per request; browsers keep at most 180 for a site
 )
 
-// A place is the part of a request that carries a credential.
-type place uint8
+// A location is the part of a request that carries a credential.
+type location uint8
 
 const (
-	inHeader place = iota
+	inHeader location = iota
 	inParam
 	inCookie
 )
 
-func digestOf(at place, name, value []byte) (d digest) {
+func digestOf(at location, name, value []byte) (d digest) {
 	nameSum, valueSum := hashName(at, name), sha256.Sum256(value)
 	copy(d[:nameHashLen], nameSum[:])
 	copy(d[nameHashLen:], valueSum[:])
 	return d
 }
 
-func hashName(at place, name []byte) [nameHashLen]byte {
+func hashName(at location, name []byte) [nameHashLen]byte {
 	var buf [maxNameLen]byte
 	sum := sha256.Sum256(appendLower(append(buf[:0], byte(at)), name))
 	return [nameHashLen]byte(sum[:])
 }
 
 // eachPart calls fn with every part of a request that could be a credential.
-func eachPart(head *http1.Request, fn func(at place, name, value []byte)) {
+func eachPart(head *http1.Request, fn func(at location, name, value []byte)) {
 	for _, f := range head.Headers() {
 		fn(inHeader, f.Name, f.Value)
 	}
@@ -93,7 +93,7 @@ func (c Credentials) Append(head *http1.Request, user string, rule *mode.Credent
 		return c.appendAny(head)
 	}
 	least := leastBoundCookie(head)
-	eachPart(head, func(at place, name, value []byte) {
+	eachPart(head, func(at location, name, value []byte) {
 		if len(c) < maxCredentials*digestLen && isCredential(at, name, rule, least) {
 			c = c.and(digestOf(at, name, value))
 		}
@@ -164,7 +164,7 @@ func (c Credentials) areIn(head *http1.Request) bool {
 		}
 	}
 	var found Credentials
-	eachPart(head, func(at place, name, value []byte) {
+	eachPart(head, func(at location, name, value []byte) {
 		if !names[hashName(at, name)] {
 			return
 		}

@@ -86,7 +86,7 @@ func TestSocketKeepsItsCredentialsUntilItEnds(t *testing.T) {
 	p.socket.Bind(Credentials{}.Append(headWith(t, "Cookie: sid=ann"), "", new(mode.Credentials)))
 	r := &Request{Intent: ResumeSocket, ID: p.socket.id()}
 	p.cut()
-	o.upgrade(func(about *session.Kept, p session.Passage) {
+	o.upgrade(func(about *session.Snapshot, p session.Passage) {
 		o.RestoreSocket(about.What.(*SocketSnapshot), about, o.route, o.options, p)
 	})
 	for line, want := range map[string]Result{"Cookie: sid=ann": Resumed, "Cookie: sid=bob": Denied} {

@@ -83,8 +83,8 @@ func (s *service) Continue(ch session.Channel, _ any, _ session.Passage) session
 	return s.Open(ch, nil)
 }
 
-func (s *service) Keep(session.Passage) (any, bool) { return &session.KeptStream{}, true }
-func (s *service) Drained(session.Channel)          { s.isPaused = false }
+func (s *service) Snapshot(session.Passage) (any, bool) { return &session.StreamSnapshot{}, true }
+func (s *service) Drained(session.Channel)              { s.isPaused = false }
 
 func (s *service) Frame(_ session.Channel, f *wsproto.Frame) {
 	if s.partial += string(f.Data); f.Last() {
@@ -102,7 +102,7 @@ func (s *service) Closed(_ session.Channel, code wsproto.Code, reason []byte) {
 // send writes a frame as a proxy does, which pauses its backend afterwards if the channel is over.
 func (s *service) send(f wsproto.Frame) {
 	s.ch.SendFrame(&f)
-	s.isPaused = s.isPaused || s.ch.Over()
+	s.isPaused = s.isPaused || s.ch.Congested()
 }
 
 func (s *service) say(messages ...string) {
@@ -210,18 +210,18 @@ func (p *peer) want(messages ...string) {
 func (p *peer) back() *peer {
 	p.owner.t.Helper()
 	next := &peer{wire: newWire(), owner: p.owner, socket: p.socket, secret: p.secret}
-	p.socket.Return(next.Conn, p.owner.route, &Request{Word: []byte("word")}, &session.Upgrade{})
+	p.socket.Reattach(next.Conn, p.owner.route, &Request{Word: []byte("word")}, &session.Upgrade{})
 	next.want("~Rword")
 	return next
 }
 
 // upgrade moves the only conversation of o, if it has one, and what lingers, to a new process. It returns the connections
 // that were kept.
-func (o *owner) upgrade(restore func(*session.Kept, session.Passage)) []*looptest.Conn {
+func (o *owner) upgrade(restore func(*session.Snapshot, session.Passage)) []*looptest.Conn {
 	p := new(looptest.Passage[session.Transport])
-	var all []*session.Kept
+	var all []*session.Snapshot
 	for c := range o.w.All() {
-		about, ok := o.w.Keep(c, p)
+		about, ok := o.w.Snapshot(c, p)
 		if !ok {
 			o.t.Fatal("the session cannot be kept")
 		}

@@ -190,7 +190,7 @@ func (s *Socket) controlIn(f *wsproto.Frame) (control, bool) {
 func (s *Socket) acknowledge() {
 	switch s.owed = 0; {
 	case s.link == nil: // the client gets the count when it resumes
-	case s.is(linkMidway):
+	case s.is(linkInMessage):
 		s.flags |= ackDue
 	default:
 		s.flags &^= ackDue

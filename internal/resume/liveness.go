@@ -37,7 +37,7 @@ func (l *socketLink) SilenceLimits(link *websocket.Conn) (ping, limit time.Durat
 	switch {
 	case ping == 0, s.State != session.StateOpen:
 		return ping, never
-	case s.out.Len() == int(s.unsent) && s.acked >= s.out.First() && !s.is(linkMidway): // nothing is in flight
+	case s.out.Len() == int(s.unsent) && s.acked >= s.out.First() && !s.is(linkInMessage): // nothing is in flight
 		return ping, limit
 	}
 	busy := s.busyLimit(limit)
@@ -52,7 +52,7 @@ func (l *socketLink) SilenceLimits(link *websocket.Conn) (ping, limit time.Durat
 // messages as they arrive, so the limit only has to allow for the transfer of the longest one.
 func (s *Socket) busyLimit(limit time.Duration) time.Duration {
 	// The size of an oversized message is unknown.
-	if s.acked < s.out.First() || s.is(linkMidway) && s.out.PartialLen() == 0 {
+	if s.acked < s.out.First() || s.is(linkInMessage) && s.out.PartialLen() == 0 {
 		return never
 	}
 	inFlight := s.out.Records()[:s.out.Len()-int(s.unsent)]
@@ -63,8 +63,8 @@ func (s *Socket) busyLimit(limit time.Duration) time.Duration {
 // Buffers further downstream hide a client's progress through a long message, so recent input from the client also
 // counts, up to maxExtensions times.
 func (s *Socket) isReading() bool {
-	isHeard := s.link != nil && s.link.Silence() < noticeTime && s.wait.extensions < maxExtensions
-	return session.IsBehind(s.Connection()) || isHeard && s.State == session.StateClosing && s.acked+1 < s.out.Count()
+	hasRecentInput := s.link != nil && s.link.Silence() < noticeTime && s.wait.extensions < maxExtensions
+	return session.IsBehind(s.Connection()) || hasRecentInput && s.State == session.StateClosing && s.acked+1 < s.out.Count()
 }
 
 // ClientGone implements [websocket.LinkReceiver].

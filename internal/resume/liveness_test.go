@@ -136,7 +136,7 @@ func TestProgressReportsAreAcknowledgements(t *testing.T) {
 
 	o.loop.Advance(2 * time.Second)
 	next := &peer{wire: newWire(), owner: o, secret: p.secret}
-	p.socket.Return(next.Conn, o.route, &Request{Word: []byte("word")}, &session.Upgrade{Progress: true})
+	p.socket.Reattach(next.Conn, o.route, &Request{Word: []byte("word")}, &session.Upgrade{Progress: true})
 	next.want("~Rword 2000")
 }
 
@@ -161,7 +161,7 @@ func TestUpgradeKeepsTheSilenceLimitBehindAMessage(t *testing.T) {
 	o.options.Silence = testSilence
 	p := o.begin()
 	o.service.send(wsproto.Frame{Op: wsproto.OpBinary, Fin: true, Len: 1, Data: []byte{0}})
-	kept := o.upgrade(func(about *session.Kept, p session.Passage) {
+	kept := o.upgrade(func(about *session.Snapshot, p session.Passage) {
 		o.options.Silence = testSilence // of the new process
 		o.RestoreSocket(about.What.(*SocketSnapshot), about, o.route, o.options, p)
 	})

@@ -54,7 +54,7 @@ func TestStreamHoldsItsWindowPlus16kB(t *testing.T) {
 			}
 			check("connected", c.window+16_000)
 			for _, s := range o.streams {
-				(*streamLink)(s).Left()
+				(*streamLink)(s).Disconnected()
 				for isPaused := false; !isPaused; isPaused = s.isOver() {
 					s.write(bytes.Repeat([]byte("data\n\n"), 11_000)[:streamBody{stream: s}.ReadSize(64<<10)])
 				}

@@ -58,7 +58,7 @@ func (s *Socket) maySend() bool {
 	switch {
 	case s.link == nil:
 		return false
-	case s.is(linkMidway):
+	case s.is(linkInMessage):
 		return true
 	case s.is(linkPaused), s.is(opening) && s.link.AwaitsAnswer():
 		// No acknowledgement can arrive, so the window does not apply.
@@ -74,10 +74,10 @@ func (s *Socket) transmit(f *wsproto.Frame) {
 		return
 	}
 	if !last {
-		s.flags |= linkMidway
+		s.flags |= linkInMessage
 		return
 	}
-	if s.flags &^= linkMidway; s.is(ackDue) {
+	if s.flags &^= linkInMessage; s.is(ackDue) {
 		s.acknowledge()
 	}
 }
@@ -92,7 +92,7 @@ func (s *Socket) transmitNext() {
 // dropOversized stops buffering a message that is larger than the window. If the connection is lost before the client
 // has received that message, the session cannot be resumed.
 func (s *Socket) dropOversized() {
-	if s.is(linkMidway) && s.out.PartialLen() > s.options.Window {
+	if s.is(linkInMessage) && s.out.PartialLen() > s.options.Window {
 		s.out.Truncate()
 	}
 }
@@ -104,7 +104,7 @@ func (s *Socket) flush() {
 	}
 	s.dropOversized()
 	s.account()
-	if s.State == session.StateOpen && !s.Over() {
+	if s.State == session.StateOpen && !s.Congested() {
 		s.recv.Drained(s)
 	}
 }
@@ -130,9 +130,9 @@ func (s *Socket) onAck(count uint64) {
 	s.flush()
 }
 
-// Over implements [session.Channel].
-func (s *Socket) Over() bool {
-	if s.link != nil && s.link.Over() {
+// Congested implements [session.Channel].
+func (s *Socket) Congested() bool {
+	if s.link != nil && s.link.Congested() {
 		return true
 	}
 	return (s.link == nil || s.unsent > 0) && s.out.Len() >= s.options.Window
@@ -143,7 +143,7 @@ func (s *Socket) SetHighWater(int) {}
 
 // SendSignal implements [session.Session].
 func (s *Socket) SendSignal(text []byte) bool {
-	if s.State != session.StateOpen || s.link == nil || s.is(linkMidway) {
+	if s.State != session.StateOpen || s.link == nil || s.is(linkInMessage) {
 		return false
 	}
 	s.sendControl(text)

@@ -107,7 +107,7 @@ func acceptsEvents(head *http1.Request) (accepts bool) {
 
 // Apply applies t to a stream. link is the value that [Table.BeginStream] returned for the stream. Call Apply after the
 // response's header block has been sent.
-func (t *Terms) Apply(link httpsite.Visitor) {
+func (t *Terms) Apply(link httpsite.RequestHandler) {
 	s := (*Stream)(link.(*streamLink))
 	s.Bind(t.Credentials)
 	s.bindMCPSession(t.MCPSession)
@@ -134,9 +134,9 @@ func (s *Stream) appendIDField(dst []byte, position uint64) []byte {
 	return appendEventID(append(dst, "id: "...), s.id(), &s.secret, position, s.parser.Reader.isMCPCaller())
 }
 
-// awaitsReturn reports whether a client that loses its connection now can resume at the gateway. A client that has
+// awaitsResume reports whether a client that loses its connection now can resume at the gateway. A client that has
 // received an event ID from the backend resumes at the backend instead.
-func (s *Stream) awaitsReturn() bool { return s.canResume() && !s.parser.BackendID }
+func (s *Stream) awaitsResume() bool { return s.canResume() && !s.parser.BackendID }
 
 // abandon cancels the backend request of a client that is not expected to resume. The history is retained for a while,
 // because the backend's first event ID may have been lost in transit.

@@ -32,8 +32,8 @@ const (
 	Acknowledge // the client has received its stream up to a position
 )
 
-// IsReturn reports whether the request refers to an existing session.
-func (i Intent) IsReturn() bool { return i >= ResumeSocket }
+// IsResume reports whether the request refers to an existing session.
+func (i Intent) IsResume() bool { return i >= ResumeSocket }
 
 // A Request holds the resumption parameters of an HTTP request.
 type Request struct {
@@ -77,7 +77,7 @@ func ParseRequest(head *http1.Request) Request {
 	header, _ := head.Header(Header)
 	param, _ := head.QueryParam(Param)
 	if id, ok := parseID(param); ok {
-		r := parseByteReturn(id, header)
+		r := parseByteResume(id, header)
 		r.proof = parseProof(head, header)
 		return r
 	}
@@ -87,9 +87,9 @@ func ParseRequest(head *http1.Request) Request {
 	return parseEventID(sse.LastEventID(head))
 }
 
-// parseByteReturn parses the [Header] of a byte stream's resume request: the secret, followed by "OFFSET", "ack
+// parseByteResume parses the [Header] of a byte stream's resume request: the secret, followed by "OFFSET", "ack
 // OFFSET", "ack end" or "cancel". For anything else the secret stays zero, which matches no session.
-func parseByteReturn(id ID, header []byte) Request {
+func parseByteResume(id ID, header []byte) Request {
 	r := Request{Intent: ResumeBytes, ID: id}
 	secret, offset, _ := bytes.Cut(header, []byte{' '})
 	offset, isAck := bytes.CutPrefix(offset, []byte("ack "))

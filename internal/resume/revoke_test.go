@@ -42,7 +42,7 @@ func TestRevokedSessionEndsWithoutTheRestOfItsFrame(t *testing.T) {
 		"the client returns":     func(*peer) {},
 		"the connection is lost": func(p *peer) { p.cut() },
 		"the backend is lost":    func(p *peer) { p.socket.Close(wsproto.CodeInternalError, "") },
-		"the client reads on":    func(p *peer) { p.socket.Abort(); p.owner.loop.Advance(lateReturnTime) },
+		"the client reads on":    func(p *peer) { p.socket.Abort(); p.owner.loop.Advance(lateResumeTime) },
 	} {
 		t.Run(name, func(t *testing.T) {
 			o := newOwner(t)

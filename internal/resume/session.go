@@ -160,9 +160,9 @@ func (c *core) countAbsent(n int) {
 	c.table.registry.Budget.ReserveConns(n)
 }
 
-// noteReturn counts a verified resume request, and stops the session's wait. A client that resumes from a new address
+// noteResume counts a verified resume request, and stops the session's wait. A client that resumes from a new address
 // counts toward the limits of that address.
-func noteReturn(s Session, from netip.AddrPort) {
+func noteResume(s Session, from netip.AddrPort) {
 	c := s.common()
 	gap, _ := c.AbsentFor()
 	c.options.Stats.Returns[Resumed].Add(1)

@@ -82,7 +82,7 @@ func (k *CoreSnapshot) restoreWait(s Session, kind waitKind, d time.Duration) {
 // A SocketSnapshot is the snapshot of a [Socket].
 type SocketSnapshot struct {
 	Core     CoreSnapshot
-	Link     *websocket.KeptWebSocket // nil if the client is absent
+	Link     *websocket.WebSocketSnapshot // nil if the client is absent
 	Receiver any
 	Protocol string
 	Mover    string
@@ -98,9 +98,9 @@ type SocketSnapshot struct {
 	Deflated                       bool
 }
 
-// Keep implements [session.Session].
-func (s *Socket) Keep(p session.Passage) (_ any, ok bool) {
-	if !session.Reads(p, snapshotVersion) || s.is(deflated) && !session.Reads(p, websocket.DeflateSnapshot) {
+// Snapshot implements [session.Session].
+func (s *Socket) Snapshot(p session.Passage) (_ any, ok bool) {
+	if !session.CanReadSnapshot(p, snapshotVersion) || s.is(deflated) && !session.CanReadSnapshot(p, websocket.DeflateSnapshot) {
 		return nil, false
 	}
 	k := &SocketSnapshot{
@@ -112,26 +112,26 @@ func (s *Socket) Keep(p session.Passage) (_ any, ok bool) {
 		k.Inbox, k.InboxWaiting, k.InboxWhole, k.Cost = slices.Clone(in.records.B[in.head:]), in.waiting-in.head, in.whole-in.head, in.cost
 	}
 	if s.link != nil {
-		if link, ok := s.link.Keep(p); ok {
-			k.Link = link.(*websocket.KeptWebSocket)
+		if link, ok := s.link.Snapshot(p); ok {
+			k.Link = link.(*websocket.WebSocketSnapshot)
 		}
 	}
 	if s.recv == (session.Discard{}) {
 		return k, true
 	}
-	k.Receiver, ok = s.recv.Keep(p)
+	k.Receiver, ok = s.recv.Snapshot(p)
 	return k, ok
 }
 
 // Busy reports whether a message is partly transferred, in which case a service of another type cannot take over. See
-// [session.Kept].Busy.
+// [session.Snapshot].Busy.
 func (k *SocketSnapshot) Busy() bool { return k.Out.InMessage || k.InboxWaiting > 0 }
 
 // Evict implements [session.Session]. The next binary cannot resume the session, so it ends permanently.
 func (s *Socket) Evict() { s.terminate(wsproto.CodeServiceRestart, "") }
 
 // RestoreSocket restores a socket from its snapshot, as a session of the route r.
-func (t *Table) RestoreSocket(k *SocketSnapshot, about *session.Kept, r *session.Route, current *Options, p session.Passage) {
+func (t *Table) RestoreSocket(k *SocketSnapshot, about *session.Snapshot, r *session.Route, current *Options, p session.Passage) {
 	s := &Socket{
 		recv: session.Discard{}, protocol: unique.Make(k.Protocol), out: k.Out.Restore(), acked: k.Acked, taken: k.Taken,
 		unsent: k.Unsent, owed: k.Owed, attempt: k.Attempt, code: k.Code, flags: socketFlags(k.Flags) | socketFlags(k.MoreFlags)<<8,
@@ -175,7 +175,7 @@ func (t *Table) RestoreSocket(k *SocketSnapshot, about *session.Kept, r *session
 type StreamSnapshot struct {
 	Core   CoreSnapshot
 	Visit  any // the snapshot of the client's request; nil if the client is absent
-	Source any // a [httpsite.KeptVisitor]; nil if the response has ended
+	Source any // a [httpsite.HandlerSnapshot]; nil if the response has ended
 	Header string
 
 	History         replay.Snapshot
@@ -190,25 +190,25 @@ type StreamSnapshot struct {
 	Signer          signer     // absent from snapshots of release 1.4.0
 }
 
-// Keep implements [session.Session].
-func (s *Stream) Keep(p session.Passage) (_ any, ok bool) {
-	if !session.Reads(p, snapshotVersion) {
+// Snapshot implements [session.Session].
+func (s *Stream) Snapshot(p session.Passage) (_ any, ok bool) {
+	if !session.CanReadSnapshot(p, snapshotVersion) {
 		return nil, false
 	}
 	k := s.snapshotAlone()
 	if s.link != nil {
-		if visit, ok := s.link.Keep(p); ok {
-			k.Visit, k.MissedLineStart = visit, s.is(missedLineStart)
-		} else if !s.awaitsReturn() {
+		if request, ok := s.link.Snapshot(p); ok {
+			k.Visit, k.MissedLineStart = request, s.is(missedLineStart)
+		} else if !s.awaitsResume() {
 			return nil, false
 		}
 	}
 	if s.source == nil {
 		return k, true
 	}
-	source, ok := s.source.(httpsite.Keeper)
+	source, ok := s.source.(httpsite.Snapshotter)
 	if ok {
-		k.Source, ok = source.Keep(p)
+		k.Source, ok = source.Snapshot(p)
 	}
 	return k, ok
 }
@@ -228,25 +228,25 @@ func (s *Stream) snapshotAlone() *StreamSnapshot {
 	return k
 }
 
-// Keep implements [session.Session]. It saves nothing, because the stream's snapshot holds all the state.
-func (l *streamLink) Keep(session.Passage) (any, bool) { return nil, true }
+// Snapshot implements [session.Session]. It saves nothing, because the stream's snapshot holds all the state.
+func (l *streamLink) Snapshot(session.Passage) (any, bool) { return nil, true }
 
 // Busy reports whether the response is unfinished, in which case a service of another type cannot take over. See
-// [session.Kept].Busy.
+// [session.Snapshot].Busy.
 func (k *StreamSnapshot) Busy() bool { return k.Source != nil }
 
 // Lingering yields the snapshot and the route of each stream that has ended but can still be resumed. It yields nothing
 // if the next binary cannot restore streams.
-func (t *Table) Lingering(p session.Passage) iter.Seq2[*session.Kept, *session.Route] {
-	return func(yield func(*session.Kept, *session.Route) bool) {
-		if !session.Reads(p, snapshotVersion) {
+func (t *Table) Lingering(p session.Passage) iter.Seq2[*session.Snapshot, *session.Route] {
+	return func(yield func(*session.Snapshot, *session.Route) bool) {
+		if !session.CanReadSnapshot(p, snapshotVersion) {
 			return
 		}
 		for _, stream := range t.streams {
 			if !stream.isWaiting(lingering) {
 				continue
 			}
-			about := &session.Kept{Carrier: session.Requests, State: session.StateEnded, User: stream.wait.user, What: stream.snapshotAlone()}
+			about := &session.Snapshot{Carrier: session.Requests, State: session.StateEnded, User: stream.wait.user, What: stream.snapshotAlone()}
 			if !yield(about, stream.Route().Latest()) {
 				return
 			}
@@ -255,11 +255,11 @@ func (t *Table) Lingering(p session.Passage) iter.Seq2[*session.Kept, *session.R
 }
 
 // RestoreStream restores a stream from its snapshot, as a session of the route r with the given HTTP handler.
-// restoreVisit restores the client's request from k.Visit and attaches its argument to it. It returns nil if the
+// restoreRequest restores the client's request from k.Visit and attaches its argument to it. It returns nil if the
 // connection was not transferred.
 func (t *Table) RestoreStream(
-	k *StreamSnapshot, about *session.Kept, r *session.Route, site httpsite.Site, current *Options, p session.Passage,
-	restoreVisit func(httpsite.Visitor) ClientVisit,
+	k *StreamSnapshot, about *session.Snapshot, r *session.Route, handler httpsite.Handler, current *Options, p session.Passage,
+	restoreRequest func(httpsite.RequestHandler) ClientRequest,
 ) *Stream {
 	s := &Stream{
 		header: unique.Make(k.Header), history: k.History.RestoreHistory(), end: k.End, parser: k.Parser,
@@ -287,7 +287,7 @@ func (t *Table) RestoreStream(
 		s.flags |= missedLineStart
 	}
 	if k.Visit != nil {
-		s.link = restoreVisit((*streamLink)(s))
+		s.link = restoreRequest((*streamLink)(s))
 	}
 	if s.link == nil {
 		k.Core.restoreWait(s, absent, s.options.Grace)
@@ -297,8 +297,8 @@ func (t *Table) RestoreStream(
 	}
 	s.charge(s.history.Cap())
 	s.scheduleSweep()
-	if source, ok := k.Source.(httpsite.KeptVisitor); ok {
-		if s.source = source.Continue(s.Body(), site, p); s.source == nil {
+	if source, ok := k.Source.(httpsite.HandlerSnapshot); ok {
+		if s.source = source.Continue(s.Body(), handler, p); s.source == nil {
 			r.Lost.Add(1)
 			s.finish(broken)
 		} else {

@@ -39,18 +39,18 @@ type Socket struct {
 type socketFlags uint16
 
 const (
-	opening     socketFlags = 1 << iota // the client has not responded to the greeting, and may not know the window
-	paused                              // the service accepts no messages
-	linkPaused                          // the link is not being read, which happens only while opening
-	linkMidway                          // part of a message has been written to the link
-	ackDue                              // an acknowledgement waits for the end of that message
-	ackOnDrain                          // the client has requested an acknowledgement that covers the inbox
-	ackTimed                            // the socket is in Table.owingAcks
-	drainPosted                         // a call of deliver has been posted
-	deflated                            // the backend compresses, so out may hold compressed messages
-	endDue                              // the gateway's end message waits for the end of the current message
-	takesLast                           // the service still gets the client's messages after the end message was sent
-	revoked                             // the client has been revoked; only the rest of the current frame is sent
+	opening       socketFlags = 1 << iota // the client has not responded to the greeting, and may not know the window
+	paused                                // the service accepts no messages
+	linkPaused                            // the link is not being read, which happens only while opening
+	linkInMessage                         // part of a message has been written to the link
+	ackDue                                // an acknowledgement waits for the end of that message
+	ackOnDrain                            // the client has requested an acknowledgement that covers the inbox
+	ackTimed                              // the socket is in Table.owingAcks
+	drainPosted                           // a call of deliver has been posted
+	deflated                              // the backend compresses, so out may hold compressed messages
+	endDue                                // the gateway's end message waits for the end of the current message
+	takesLast                             // the service still gets the client's messages after the end message was sent
+	revoked                               // the client has been revoked; only the rest of the current frame is sent
 )
 
 func (s *Socket) is(f socketFlags) bool { return s.flags&f != 0 }
@@ -88,7 +88,7 @@ func (s *Socket) IsDeflated() bool { return s.is(deflated) }
 func (s *Socket) Kind() session.Kind { return session.KindResumable }
 func (s *Socket) Served() any        { return s.recv.Pair() }
 func (s *Socket) HasBacklog() bool {
-	return s.link != nil && (session.IsBehind(s.link.Connection()) || s.Over())
+	return s.link != nil && (session.IsBehind(s.link.Connection()) || s.Congested())
 }
 func (s *Socket) IsWaiting() bool          { return s.recv.IsWaiting() }
 func (s *Socket) Detach(wsproto.Code) bool { return false }
@@ -168,7 +168,7 @@ func (s *Socket) terminate(code wsproto.Code, reason string) {
 	}
 	s.sendLost(code, reason)
 	switch s.end(code, nil); {
-	case s.is(linkMidway): // without the lost message, a Close frame could be mistaken for a confirmation
+	case s.is(linkInMessage): // without the lost message, a Close frame could be mistaken for a confirmation
 		s.link.Close(wsproto.CodeAbnormal, "")
 	case s.link != nil:
 		s.link.Close(frameCode(code), reason)
@@ -177,7 +177,7 @@ func (s *Socket) terminate(code wsproto.Code, reason string) {
 
 // sendLost sends a lost message (X), unless there is no link or the link is in the middle of a message.
 func (s *Socket) sendLost(code wsproto.Code, reason string) {
-	if s.link != nil && !s.is(linkMidway) {
+	if s.link != nil && !s.is(linkInMessage) {
 		s.sendControl(appendCloseCode(appendSecretTag(s.table.scratch[:0], letterLost, &s.secret), code, reason))
 	}
 }
@@ -186,8 +186,8 @@ func (s *Socket) sendLost(code wsproto.Code, reason string) {
 // the number of such sessions.
 const lingerCost = 512
 
-// lateReturnTime is how long the slowest client takes to read two default windows.
-const lateReturnTime = 2 * time.Minute
+// lateResumeTime is how long the slowest client takes to read two default windows.
+const lateResumeTime = 2 * time.Minute
 
 // end removes the session from its worker's list. The session lingers until the client's Close frame shows that the
 // client has seen the end.
@@ -200,8 +200,8 @@ func (s *Socket) end(code wsproto.Code, reason []byte) {
 	}
 	linger := s.options.Grace
 	// A slow client resumes late, and would reconnect if it got 1006.
-	if s.is(revoked) && (s.acked < s.out.Count() || s.is(linkMidway)) {
-		linger += lateReturnTime
+	if s.is(revoked) && (s.acked < s.out.Count() || s.is(linkInMessage)) {
+		linger += lateResumeTime
 	}
 	s.flags &^= takesLast
 	s.State, s.code, s.unsent = session.StateEnded, code, 0

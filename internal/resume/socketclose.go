@@ -52,7 +52,7 @@ func (s *Socket) Close(code wsproto.Code, reason string) {
 		s.transmitAll()
 		s.terminate(code, reason)
 	case s.State == session.StateOpen:
-		if s.is(linkMidway) { // nothing can follow a partial message; the client drops it and resumes
+		if s.is(linkInMessage) { // nothing can follow a partial message; the client drops it and resumes
 			s.dropLink().Close(wsproto.CodeAbnormal, "")
 		}
 		s.unsent = max(s.unsent-int32(s.out.PartialLen()), 0)
@@ -94,12 +94,12 @@ func (s *Socket) limitLastMessages() {
 	}
 	w, wait, clock := s.Worker(), s.wait, new(session.CloseClock)
 	clock.Start(w, s.closingPeer())
-	var look func()
-	look = func() {
+	var check func()
+	check = func() {
 		switch {
 		case s.wait != wait || !s.is(takesLast) || s.isEndAcknowledged():
-		case !clock.Look(w, s.closingPeer()):
-			w.Loop.After(clock.Interval(), look)
+		case !clock.Check(w, s.closingPeer()):
+			w.Loop.After(clock.Interval(), check)
 		case s.acked+1 < s.out.Count() && s.closingPeer().IsAwaited():
 			// The client has not received all messages, so a clean close would confirm too much.
 			s.stopTaking(wsproto.CodeAbnormal)
@@ -107,7 +107,7 @@ func (s *Socket) limitLastMessages() {
 			s.stopTaking(s.code)
 		}
 	}
-	w.Loop.After(clock.Interval(), look)
+	w.Loop.After(clock.Interval(), check)
 }
 
 // closingPeer describes the client for a [session.CloseClock]. An end message that is still waiting for the window

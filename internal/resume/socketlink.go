@@ -37,7 +37,7 @@ func (l *socketLink) Frame(_ session.Channel, f *wsproto.Frame) {
 		s.fail(errControl)
 		return
 	}
-	if c.letter == letterQuery && !s.link.Over() { // responses must not pile up for a client that does not read
+	if c.letter == letterQuery && !s.link.Congested() { // responses must not pile up for a client that does not read
 		s.acknowledge()
 	}
 	if c.letter == letterQuery && s.in != nil {
@@ -51,7 +51,7 @@ var errControl = &wsproto.CloseError{Code: wsproto.CodeProtocolError, Err: error
 // Drained implements [websocket.LinkReceiver].
 func (l *socketLink) Drained(session.Channel) {
 	s := (*Socket)(l)
-	if s.State != session.StateEnded && !s.is(linkMidway) && (s.owed > 0 || s.is(ackOnDrain)) {
+	if s.State != session.StateEnded && !s.is(linkInMessage) && (s.owed > 0 || s.is(ackOnDrain)) {
 		s.acknowledge()
 	}
 	s.flush()
@@ -75,10 +75,10 @@ func (l *socketLink) ForwardClose(_ session.Channel, code wsproto.Code, reason [
 
 // Connected implements [session.Receiver], as the following methods do. They are stubs, because the Socket handles
 // these calls for its link.
-func (*socketLink) Connected(session.Channel)        {}
-func (*socketLink) Pair() session.Pair               { return nil }
-func (*socketLink) IsWaiting() bool                  { return false }
-func (*socketLink) Keep(session.Passage) (any, bool) { return nil, false }
+func (*socketLink) Connected(session.Channel)            {}
+func (*socketLink) Pair() session.Pair                   { return nil }
+func (*socketLink) IsWaiting() bool                      { return false }
+func (*socketLink) Snapshot(session.Passage) (any, bool) { return nil, false }
 
 // Closed implements [websocket.LinkReceiver]. A Close frame alone ends only the connection, not the session, because
 // proxies generate their own Close frames.
@@ -118,7 +118,7 @@ func (s *Socket) dropLink() *websocket.Conn {
 
 func (s *Socket) forgetLink() {
 	s.link = nil
-	s.flags &^= linkMidway | linkPaused | ackDue | ackOnDrain
+	s.flags &^= linkInMessage | linkPaused | ackDue | ackOnDrain
 	if s.in != nil {
 		s.cutInbox(s.in.whole)
 	}
@@ -148,11 +148,11 @@ type candidate struct {
 	deflates bool
 }
 
-// Return asks a resuming client for its secret, after the WebSocket handshake r has completed. It returns the handler
+// Reattach asks a resuming client for its secret, after the WebSocket handshake r has completed. It returns the handler
 // for any data that the client sent after its handshake.
-func (s *Socket) Return(conn session.Transport, route *session.Route, r *Request, u *session.Upgrade) session.Handler {
+func (s *Socket) Reattach(conn session.Transport, route *session.Route, r *Request, u *session.Upgrade) session.Handler {
 	w := s.Worker()
-	c := &candidate{socket: s, word: append([]byte(nil), r.Word...), mover: u.Mover, deflates: u.LinkDeflate}
+	c := &candidate{socket: s, word: append([]byte(nil), r.Word...), mover: u.MoveToken, deflates: u.LinkDeflate}
 	c.link = websocket.AcceptLink(w, conn, route, u.LinkDeflate, c)
 	c.stop = w.Loop.After(proofTimeout, c.link.Abort)
 	prompt := appendWordTag(nil, letterPrompt, c.word)
@@ -175,7 +175,7 @@ func (c *candidate) Frame(_ session.Channel, f *wsproto.Frame) {
 		c.refuse(Denied, wsproto.CodeAbnormal)
 	case s.State == session.StateEnded, s.is(revoked):
 		s.Abort()
-		c.refuse(Unknown, s.codeForReturn(count))
+		c.refuse(Unknown, s.codeForResume(count))
 	case uint32(attempt) <= s.attempt: // a delayed older attempt, whose count is outdated
 		c.link.Close(wsproto.CodeNormal, "")
 	case count < s.acked || count > s.out.Count():
@@ -187,9 +187,9 @@ func (c *candidate) Frame(_ session.Channel, f *wsproto.Frame) {
 	}
 }
 
-// codeForReturn returns the close code of an ended session, for a client that has received count messages. If the
+// codeForResume returns the close code of an ended session, for a client that has received count messages. If the
 // client has missed messages, 1006 replaces a normal code, which would hide the loss.
-func (s *Socket) codeForReturn(count uint64) wsproto.Code {
+func (s *Socket) codeForResume(count uint64) wsproto.Code {
 	isRegular := s.code == wsproto.CodeNormal || s.code == wsproto.CodeNoStatus || s.code >= firstApplicationCode
 	if isRegular && count < s.out.Count() && !s.is(revoked) {
 		return wsproto.CodeAbnormal
@@ -236,7 +236,7 @@ func (s *Socket) attach(c *candidate, count uint64) {
 	s.link.SetLinkReceiver((*socketLink)(s))
 	s.link.ReassignLink(s) // a reload may have come since the handshake
 	s.Worker().SetMoveToken(s, c.mover)
-	noteReturn(s, s.link.RemoteAddr())
+	noteResume(s, s.link.RemoteAddr())
 	s.awaitClient()
 	s.sendContinue()
 	s.onAck(count)

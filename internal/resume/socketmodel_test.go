@@ -94,7 +94,7 @@ func (c *modelClient) reconnect() {
 	c.old = append(c.old, c.conn)
 	c.conn, c.isReady, c.owed = &modelConn{wire: newWire()}, false, 0
 	c.attempt++
-	c.socket.Return(c.conn.Conn, c.owner.route, &Request{Word: []byte("w")}, &session.Upgrade{})
+	c.socket.Reattach(c.conn.Conn, c.owner.route, &Request{Word: []byte("w")}, &session.Upgrade{})
 }
 
 func (m *modelConn) deliver(n int) {
@@ -114,7 +114,7 @@ func (c *modelClient) read(n int) {
 // upgrade keeps the present connection if it is the link.
 func (c *modelClient) upgrade() {
 	o, link := c.owner, c.socket.Connection()
-	kept := o.upgrade(func(about *session.Kept, p session.Passage) {
+	kept := o.upgrade(func(about *session.Snapshot, p session.Passage) {
 		o.RestoreSocket(about.What.(*SocketSnapshot), about, o.route, o.options, p)
 	})
 	c.socket, c.old = o.Find(c.socket.id()).(*Socket), nil

@@ -22,9 +22,9 @@ import (
 // the backend.
 type Stream struct {
 	core
-	source  httpsite.Visitor // produces the body; nil once the response has ended
-	link    ClientVisit      // nil while the client is absent
-	target  session.Target   // the target of the first request; empty after an upgrade, when the worker stores it
+	source  httpsite.RequestHandler // produces the body; nil once the response has ended
+	link    ClientRequest           // nil while the client is absent
+	target  session.Target          // the target of the first request; empty after an upgrade, when the worker stores it
 	header  unique.Handle[string]
 	history replay.History // one message per event, or per write if the client counts bytes
 	end     uint64         // the position of a client that has received everything so far
@@ -82,7 +82,7 @@ func IsResumable(status int, fields []http1.Field) bool {
 // BeginStream makes the response that source produces resumable, and replaces v with the new stream in the worker's
 // list of sessions. fields are the response's headers. countsBytes is set for the intent [BeginBytes]. until is when
 // the client's login expires, or zero. The caller must attach the first result to v, and send the returned headers.
-func (t *Table) BeginStream(v ClientVisit, source httpsite.Proxy, o *Options, countsBytes bool, fields []http1.Field, until time.Time) (httpsite.Visitor, []http1.Field) {
+func (t *Table) BeginStream(v ClientRequest, source httpsite.Proxy, o *Options, countsBytes bool, fields []http1.Field, until time.Time) (httpsite.RequestHandler, []http1.Field) {
 	fields = relabelGzip(fields)
 	s := &Stream{source: source, link: v, target: v.TakeTarget(), header: repeatedHeader(fields)}
 	fields = forbidCaching(fields)
@@ -109,7 +109,7 @@ func (s *Stream) expireAt(at time.Time) {
 }
 
 // Body returns the writer to which the HTTP handler writes the rest of the response.
-func (s *Stream) Body() httpsite.Visit { return streamBody{stream: s} }
+func (s *Stream) Body() httpsite.RequestContext { return streamBody{stream: s} }
 
 // A streamBody is a [Stream] in its role as the HTTP handler's response writer.
 type streamBody struct {
@@ -119,7 +119,7 @@ type streamBody struct {
 
 func (b streamBody) Worker() *session.Worker { return b.stream.Worker() }
 func (b streamBody) Write(p []byte)          { b.stream.write(p) }
-func (b streamBody) Over() bool              { return b.stream.isOver() }
+func (b streamBody) Congested() bool         { return b.stream.isOver() }
 func (b streamBody) End()                    { b.stream.finish(complete) }
 func (b streamBody) Cut()                    { b.stream.finish(broken) }
 
@@ -245,7 +245,7 @@ func (s *Stream) scheduleSweep() {
 
 // sweep drops the first n messages, which a client that is still connected must have received.
 func (s *Stream) sweep(n uint64) {
-	if s.flags &^= sweepScheduled; s.State == session.StateOpen && s.link != nil && !s.link.Over() {
+	if s.flags &^= sweepScheduled; s.State == session.StateOpen && s.link != nil && !s.link.Congested() {
 		s.history.DropBefore(n)
 		s.charge(s.history.Cap())
 	}
@@ -256,7 +256,7 @@ func (s *Stream) sweep(n uint64) {
 
 func (s *Stream) isOver() bool {
 	if s.link != nil {
-		return s.link.Over() || s.awaitsAck()
+		return s.link.Congested() || s.awaitsAck()
 	}
 	return s.awaitsAck() || s.history.Len() >= s.options.Window
 }
@@ -321,7 +321,7 @@ func (s *Stream) discard(why session.End) {
 func (s *Stream) releaseSource() {
 	if source := s.source; source != nil {
 		s.source = nil
-		source.Left()
+		source.Disconnected()
 	}
 }
 

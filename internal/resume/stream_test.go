@@ -25,48 +25,48 @@ type stub struct{ sessiontest.Stub }
 type visit struct {
 	httpsite.Responded
 	stub
-	visitor httpsite.Visitor
+	visitor httpsite.RequestHandler
 	fields  []http1.Field
 	body    bytes.Buffer
 	end     string // "complete" or "cut"
 }
 
 func (v *visit) Write(p []byte)                                  { v.body.Write(p) }
-func (v *visit) SetVisitor(other httpsite.Visitor)               { v.visitor = other }
+func (v *visit) SetRequestHandler(other httpsite.RequestHandler) { v.visitor = other }
 func (v *visit) TakeTarget() session.Target                      { return "" }
-func (v *visit) Over() bool                                      { return false }
+func (v *visit) Congested() bool                                 { return false }
 func (v *visit) End()                                            { v.end = "complete" }
 func (v *visit) Cut()                                            { v.end = "cut" }
 func (v *visit) Kind() session.Kind                              { return session.KindRequest }
-func (v *visit) Keep(session.Passage) (any, bool)                { return nil, false } // as over HTTP/2
+func (v *visit) Snapshot(session.Passage) (any, bool)            { return nil, false } // as over HTTP/2
 func (v *visit) RespondUnsized(_ int, _ []byte, f []http1.Field) { v.fields = f }
 
 // A source is the site's side of a stream.
 type source struct {
-	httpsite.NoVisitor
-	to                    httpsite.Visit
+	httpsite.NopRequestHandler
+	to                    httpsite.RequestContext
 	isPaused, isCancelled bool
 }
 
-func (s *source) Divert(to httpsite.Visit)         { s.to = to }
-func (s *source) Drained()                         { s.isPaused = false }
-func (s *source) SpliceContent(int, int) int       { return 0 }
-func (s *source) Left()                            { s.isCancelled = true }
-func (s *source) Keep(session.Passage) (any, bool) { return &KeptSource{Some: true}, true }
+func (s *source) Divert(to httpsite.RequestContext)    { s.to = to }
+func (s *source) Drained()                             { s.isPaused = false }
+func (s *source) SpliceBody(int, int) int              { return 0 }
+func (s *source) Disconnected()                        { s.isCancelled = true }
+func (s *source) Snapshot(session.Passage) (any, bool) { return &KeptSource{Some: true}, true }
 
 func (s *source) write(text string) {
 	s.to.Write([]byte(text))
-	s.isPaused = s.to.Over()
+	s.isPaused = s.to.Congested()
 }
 
-// Visit makes a source the site at which it is restored.
-func (s *source) Visit(httpsite.Visit) httpsite.Visitor { return s }
+// Serve makes a source the site at which it is restored.
+func (s *source) Serve(httpsite.RequestContext) httpsite.RequestHandler { return s }
 
 type KeptSource struct{ Some bool }
 
 func init() { columns.Register("test source", new(KeptSource)) }
 
-func (*KeptSource) Continue(v httpsite.Visit, at httpsite.Site, _ session.Passage) httpsite.Visitor {
+func (*KeptSource) Continue(v httpsite.RequestContext, at httpsite.Handler, _ session.Passage) httpsite.RequestHandler {
 	at.(*source).to = v
 	return at.(*source)
 }
@@ -97,15 +97,15 @@ func (o *owner) request(target, line string) (*visit, Result) {
 		return nil, result
 	}
 	v := new(visit)
-	v.visitor = s.Return(v, &r)
-	v.visitor.Content(nil, true)
+	v.visitor = s.Reattach(v, &r)
+	v.visitor.Body(nil, true)
 	return v, Resumed
 }
 
 func (o *owner) after(e event) (*visit, Result) { return o.request("/", "Last-Event-ID: "+e.id) }
 
 func (o *owner) upgradeStream(src *source) {
-	o.upgrade(func(about *session.Kept, p session.Passage) {
+	o.upgrade(func(about *session.Snapshot, p session.Passage) {
 		o.RestoreStream(about.What.(*StreamSnapshot), about, o.route, src, o.options, p, nil)
 	})
 }
@@ -137,7 +137,7 @@ func TestEventsArriveOnceUnderRandomCuts(t *testing.T) {
 			}
 			got = append(got, dispatched(string(v.body.Next(r.IntN(v.body.Len()+1))))...)
 			if n := r.IntN(3); n == 0 && v.end == "" {
-				v.visitor.Left()
+				v.visitor.Disconnected()
 			} else if n == 1 {
 				o.upgradeStream(src)
 			}
@@ -193,7 +193,7 @@ func TestAbsentClientPausesTheBackendAtTheWindow(t *testing.T) {
 	o := newOwner(t)
 	src, v := o.beginStream(false, time.Time{})
 	src.write("data: first\n\n")
-	v.visitor.Left()
+	v.visitor.Disconnected()
 	written := 0
 	for ; !src.isPaused && written < testWindow; written++ {
 		src.write("data: more\n\n")
@@ -240,7 +240,7 @@ func TestBackendIsCancelled(t *testing.T) {
 			}
 			src, v := o.beginStream(false, until)
 			src.write(c.body)
-			v.visitor.Left()
+			v.visitor.Disconnected()
 			if o.loop.Advance(c.after / 2); src.isCancelled != (c.after == 0) {
 				t.Fatalf("cancelled %v after %v", src.isCancelled, c.after/2)
 			}
@@ -256,7 +256,7 @@ func TestFailureOfTheBackendFollowsItsLastEvent(t *testing.T) {
 	o := newOwner(t)
 	src, v := o.beginStream(false, time.Time{})
 	src.write("data: a\n\n")
-	v.visitor.Left()
+	v.visitor.Disconnected()
 	src.write("data: b\n\n")
 	src.to.Cut()
 	v, _ = o.after(dispatched(v.body.String())[0])

@@ -32,7 +32,7 @@ func newDownload(t *testing.T) *download {
 
 func (d *download) ack(position any) bool {
 	id, _ := parseID([]byte(d.id))
-	r := parseByteReturn(id, fmt.Append(nil, d.secret, " ack ", position))
+	r := parseByteResume(id, fmt.Append(nil, d.secret, " ack ", position))
 	return r.Intent == Acknowledge && d.Acknowledge(&r)
 }
 

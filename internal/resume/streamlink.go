@@ -14,9 +14,9 @@ import (
 	"github.com/kzfast/kzfast/wsproto"
 )
 
-// A ClientVisit is the HTTP request, with its response writer, through which a client currently receives a [Stream].
-type ClientVisit interface {
-	httpsite.Visit
+// A ClientRequest is the HTTP request, with its response writer, through which a client currently receives a [Stream].
+type ClientRequest interface {
+	httpsite.RequestContext
 	session.Session
 	// TakeTarget returns the routing target of the request, and clears it.
 	TakeTarget() session.Target
@@ -24,33 +24,33 @@ type ClientVisit interface {
 	RespondUnsized(status int, reason []byte, fields []http1.Field)
 }
 
-// A streamLink is a [Stream] in its role as the [httpsite.Visitor] of the client's current request. A replaced request
+// A streamLink is a [Stream] in its role as the [httpsite.RequestHandler] of the client's current request. A replaced request
 // cannot reach the stream, because an aborted request makes no more callbacks.
 type streamLink Stream
 
-// Content implements [httpsite.Visitor]. It discards the body of a resume request, which may repeat that of the first
+// Body implements [httpsite.RequestHandler]. It discards the body of a resume request, which may repeat that of the first
 // request.
-func (l *streamLink) Content([]byte, bool)         {}
+func (l *streamLink) Body([]byte, bool)            {}
 func (l *streamLink) Abandoned(session.Session)    {}
 func (l *streamLink) HalfClosed()                  {}
 func (l *streamLink) Outcomes() *outcomes.Recorder { return nil }
 func (l *streamLink) OutlastsHalfClose() bool      { return false }
 func (l *streamLink) IsWaiting() bool              { return false }
 
-// Drained implements [httpsite.Visitor].
+// Drained implements [httpsite.RequestHandler].
 func (l *streamLink) Drained() {
 	if l.link != nil {
 		(*Stream)(l).resumeSource()
 	}
 }
 
-// Left implements [httpsite.Visitor].
-func (l *streamLink) Left() {
+// Disconnected implements [httpsite.RequestHandler].
+func (l *streamLink) Disconnected() {
 	s := (*Stream)(l)
 	if s.link == nil {
 		return
 	}
-	if s.dropLink(); !s.awaitsReturn() {
+	if s.dropLink(); !s.awaitsResume() {
 		s.abandon()
 	}
 	if s.State != session.StateOpen {
@@ -61,7 +61,7 @@ func (l *streamLink) Left() {
 }
 
 // dropLink detaches the client's current request and returns it. The caller must end that request.
-func (s *Stream) dropLink() ClientVisit {
+func (s *Stream) dropLink() ClientRequest {
 	v := s.link
 	s.link = nil
 	return v
@@ -123,27 +123,27 @@ func (s *Stream) after(position uint64) (missed replay.Records, skip int, ok boo
 // Cancel ends the stream at the request of its client, which must have been verified.
 func (s *Stream) Cancel() { s.discard(session.ByClient) }
 
-// Return continues the response on v, which replaces the client's previous request. r must have been verified. The
+// Reattach continues the response on v, which replaces the client's previous request. r must have been verified. The
 // caller must attach the result to v.
-func (s *Stream) Return(v ClientVisit, r *Request) httpsite.Visitor {
+func (s *Stream) Reattach(v ClientRequest, r *Request) httpsite.RequestHandler {
 	if s.link != nil {
 		s.dropLink().Cut()
 	}
 	s.link = v
 	s.flags |= missedLineStart
-	noteReturn(s, v.RemoteAddr())
-	return &returnLink{streamLink: (*streamLink)(s), position: r.position}
+	noteResume(s, v.RemoteAddr())
+	return &pendingResume{streamLink: (*streamLink)(s), position: r.position}
 }
 
-// A returnLink receives the callbacks of a resume request until its response begins.
-type returnLink struct {
+// A pendingResume receives the callbacks of a resume request until its response begins.
+type pendingResume struct {
 	*streamLink
 	position uint64 // the position from which the response continues
 }
 
-// Content implements [httpsite.Visitor]. The first call signals that the request is ready for its response.
-func (l *returnLink) Content([]byte, bool) {
-	l.link.SetVisitor(l.streamLink)
+// Body implements [httpsite.RequestHandler]. The first call signals that the request is ready for its response.
+func (l *pendingResume) Body([]byte, bool) {
+	l.link.SetRequestHandler(l.streamLink)
 	(*Stream)(l.streamLink).replayFrom(l.position)
 }
 

@@ -80,7 +80,7 @@ func (c *tunnelConn) handleControl(op wsproto.Opcode) {
 	case wsproto.OpClose:
 		c.handler.EOF()
 	case wsproto.OpPing:
-		if !c.Over() {
+		if !c.Congested() {
 			c.writeFrame(wsproto.OpPong, c.control, c.Write)
 		}
 	case wsproto.OpPong:

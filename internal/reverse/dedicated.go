@@ -116,13 +116,13 @@ func (t *dedicatedTunnel) Timeout() {
 // Take implements [engine.Carrier].
 func (t *dedicatedTunnel) Take(p []byte) (n int, ok bool) {
 	switch {
-	case t.conn.Over():
+	case t.conn.Congested():
 		return 0, true
 	case t.framesDatagrams():
 		t.out = session.CutDatagrams(t.out, p, t.conn.write)
 		return len(p), true
 	}
-	for ; n < len(p) && !t.conn.Over(); n += maxDataSize { // KAAZING Gateway limits messages to 128 KiB
+	for ; n < len(p) && !t.conn.Congested(); n += maxDataSize { // KAAZING Gateway limits messages to 128 KiB
 		t.conn.write(p[n:min(n+maxDataSize, len(p))])
 	}
 	return min(n, len(p)), true

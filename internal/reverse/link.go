@@ -186,7 +186,7 @@ func (k *link) flush() {
 
 // canSend reports whether the connection and the replay buffer have space for stream data.
 func (k *link) canSend() bool {
-	return k.state == linkEstablished && !k.conn.Over() && k.replay.len() < maxUnacked
+	return k.state == linkEstablished && !k.conn.Congested() && k.replay.len() < maxUnacked
 }
 
 func (k *link) wakeBlocked() {
@@ -272,7 +272,7 @@ func (k *link) keepalive(downTimeout, silenceTimeout time.Duration) {
 	if k.downTicks > 0 {
 		k.downTicks++
 	}
-	if k.ticks%2 == 0 && k.state == linkEstablished && !k.conn.Over() {
+	if k.ticks%2 == 0 && k.state == linkEstablished && !k.conn.Congested() {
 		k.sendAck()
 	}
 	if len(k.replay.buf) == 0 && cap(k.replay.buf) > maxIdleBuffer && k.ticks%128 == 0 {

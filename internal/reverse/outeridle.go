@@ -82,7 +82,7 @@ func (sh *outerShard) rebalanceIdle(n *OuterName) {
 		if q.waiters.Len() > 0 && n.perLoop[i].idle.Load() > 0 {
 			other.loop.Post(func() { other.rebalanceIdle(n) })
 		}
-		for wanted := n.perLoop[i].waiters.Load(); wanted > 0 && q.newestIdle() != nil; wanted-- {
+		for needed := n.perLoop[i].waiters.Load(); needed > 0 && q.newestIdle() != nil; needed-- {
 			c := q.newestIdle()
 			c.dequeue()
 			c.conn.moveTo(other.loop, func() { c.enqueue(other) }, c.uncount)

@@ -138,7 +138,7 @@ type echo struct {
 }
 
 func (e echo) Data(p []byte) {
-	if e.c.Write(p); e.c.Over() {
+	if e.c.Write(p); e.c.Congested() {
 		e.c.Pause()
 	}
 }

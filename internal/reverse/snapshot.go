@@ -58,7 +58,7 @@ type linkSnapshot struct {
 type streamSnapshot struct {
 	ID                        uint32
 	Name                      string
-	Conn                      engine.KeptCarried
+	Conn                      engine.CarriedSnapshot
 	Credit, Room, Window      int32 // sendWindow, recvWindow, windowSize
 	Gone                      bool  // stream.peerClosed
 	OwesReceipt, WantsReceipt bool
@@ -68,7 +68,7 @@ type streamSnapshot struct {
 type dedicatedSnapshot struct {
 	Name    string
 	Wire    connSnapshot
-	Conn    *engine.KeptCarried
+	Conn    *engine.CarriedSnapshot
 	In, Out []byte       // incomplete datagrams; In of an idle connection is an incomplete SOCKS reply
 	Peer    peerSnapshot // set at the outer gateway
 	Door    Endpoint     // the dialed endpoint; set at the inner gateway
@@ -119,7 +119,7 @@ func (t *dedicatedTunnel) IsExtended() bool {
 
 // snapshot saves the connection in p and returns its state, or nil if the connection cannot be transferred.
 func (c *tunnelConn) snapshot(p session.Passage) *connSnapshot {
-	n, ok := p.Keep(c.Socket)
+	n, ok := p.Save(c.Socket)
 	if !ok {
 		return nil
 	}
@@ -152,7 +152,7 @@ func (k *link) snapshot(p session.Passage) linkSnapshot {
 }
 
 func (s *stream) snapshot(id uint32) streamSnapshot {
-	return streamSnapshot{id, s.name.URI, s.conn.Keep(), s.sendWindow, s.recvWindow, s.windowSize, s.peerClosed, s.owesReceipt, s.wantsReceipt}
+	return streamSnapshot{id, s.name.URI, s.conn.Snapshot(), s.sendWindow, s.recvWindow, s.windowSize, s.peerClosed, s.owesReceipt, s.wantsReceipt}
 }
 
 // snapshotOrphans saves the streams of closed links under one disconnected link, which no peer knows and so none can resume.
@@ -199,7 +199,7 @@ func (k *link) restore(snap *linkSnapshot, p Passage, names nameTable) {
 	})
 }
 
-func restoreCarried(l *engine.Loop, carrier engine.Carrier, snap *engine.KeptCarried, p Passage) *engine.Carried {
+func restoreCarried(l *engine.Loop, carrier engine.Carrier, snap *engine.CarriedSnapshot, p Passage) *engine.Carried {
 	x := l.Carry(carrier)
 	x.Continue(snap)
 	p.Carry(snap.FD, x)
@@ -221,7 +221,7 @@ func (t nameTable) get(uri string) *Name {
 func (sh *shard) snapshotDedicated(p session.Passage) (list []dedicatedSnapshot) {
 	for t := range sh.dedicated {
 		if conn := t.conn.snapshot(p); conn != nil {
-			client := t.client.Keep()
+			client := t.client.Snapshot()
 			list = append(list, dedicatedSnapshot{Name: t.name.URI, Wire: *conn, Conn: &client, In: slices.Clone(t.in), Out: slices.Clone(t.out), Peer: t.peer.snapshot()})
 		}
 	}

@@ -12,7 +12,7 @@ import (
 // A streamPassage transfers the conns of streams, by fd, and no sockets.
 type streamPassage map[int]*engine.Kept
 
-func (streamPassage) Keep(session.Transport) (int, bool)                    { return 0, false }
+func (streamPassage) Save(session.Transport) (int, bool)                    { return 0, false }
 func (streamPassage) Continue(int, func(session.Transport) session.Handler) {}
 func (p streamPassage) Carry(fd int, x *engine.Carried)                     { p[fd].CarriedBy(x) }
 

@@ -26,7 +26,7 @@ type simLine struct {
 }
 
 func (l *simLine) Write(p []byte)           { l.buffer = append(l.buffer, p...) }
-func (l *simLine) Over() bool               { return false }
+func (l *simLine) Congested() bool          { return false }
 func (l *simLine) SetLimit(int)             {}
 func (l *simLine) SetTimeout(time.Duration) {}
 

@@ -75,8 +75,8 @@ func (r *reloader) prepareWithin(ctx context.Context, dryRun bool) prepared {
 		return p
 	case <-ctx.Done():
 		return prepared{err: errStopping}
-	case <-time.After(rehearsalTime):
-		return prepared{err: fmt.Errorf("the configuration was not loaded within %v; check for an unresponsive file server or DNS server", rehearsalTime)}
+	case <-time.After(preflightTimeout):
+		return prepared{err: fmt.Errorf("the configuration was not loaded within %v; check for an unresponsive file server or DNS server", preflightTimeout)}
 	}
 }
 
@@ -103,17 +103,17 @@ func (r *reloader) prepare(g *gateway.Gateway, dryRun bool, p *prepared) (err er
 			return nil
 		}
 	}
-	return faulty(faultsOf(r.options.Config, reading, err))
+	return configError(faultsOf(r.options.Config, reading, err))
 }
 
 // load reads a configuration, and returns its diagnostics as text. It returns nil for one with errors.
 func load(file string, o conf.Options) (*conf.Config, string) {
 	cfg, faults := check.Load(file, o)
-	said := faults.String()
+	diagnostics := faults.String()
 	if cfg != nil && cfg.Skipped > 0 {
-		said += fmt.Sprintf("%s: %d element(s) without effect, listed above\n", file, cfg.Skipped)
+		diagnostics += fmt.Sprintf("%s: %d element(s) without effect, listed above\n", file, cfg.Skipped)
 	}
-	return cfg, said
+	return cfg, diagnostics
 }
 
 // faultsOf returns the output of 'kzfast check' for a configuration that has failed to load, or err if the check finds

@@ -12,15 +12,15 @@ import (
 // notifyTime is how long the gateway waits for a service manager whose socket is full.
 const notifyTime = 250 * time.Millisecond
 
-// A manager sends state notifications to systemd, if it has started this process with Type=notify-reload. Calls of its
+// A serviceManager sends state notifications to systemd, if it has started this process with Type=notify-reload. Calls of its
 // methods must not overlap.
-type manager struct {
+type serviceManager struct {
 	sent <-chan struct{} // closed when the latest message has been sent; nil before the first
 }
 
-// tell sends the service's state and a status line. If the socket is full, the message is sent in the background, after
+// notify sends the service's state and a status line. If the socket is full, the message is sent in the background, after
 // all earlier ones.
-func (m *manager) tell(state, status string) {
+func (m *serviceManager) notify(state, status string) {
 	if state == daemon.SdNotifyReloading {
 		state += "\n" + strings.TrimSpace(daemon.SdNotifyMonotonicUsec())
 	}
@@ -42,7 +42,7 @@ func (m *manager) tell(state, status string) {
 }
 
 // isStalled reports whether a message is still waiting.
-func (m *manager) isStalled() bool {
+func (m *serviceManager) isStalled() bool {
 	select {
 	case <-m.sent:
 		return false

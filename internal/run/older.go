@@ -62,7 +62,7 @@ func isFull(fd int) bool {
 // preflight skips.
 func (r *reloader) checkOlderStart(ctx context.Context) error {
 	p := r.prepareWithin(ctx, true)
-	if errors.As(p.err, new(faulty)) { // invalid by this release's rules, which may differ from the other's
+	if errors.As(p.err, new(configError)) { // invalid by this release's rules, which may differ from the other's
 		return nil
 	}
 	if p.err != nil {

@@ -27,15 +27,15 @@ import (
 //	SIGHUP, operators ─▶ serve ─▶ attempt: in place, or rehearse, hand over, execve
 //	SIGTERM ───────────▶   ▲ ◀── may the process be replaced now? ──┘
 type reloader struct {
-	log     *slog.Logger
-	logs    *logs.Log
-	options Options
-	panics  panics.Catcher
-	signals *signals
-	asked   chan request
-	ready   chan chan error // an attempt asks serve whether it may replace the process
+	log      *slog.Logger
+	logs     *logs.Log
+	options  Options
+	panics   panics.Catcher
+	signals  *signals
+	requests chan request
+	ready    chan chan error // an attempt asks serve whether it may replace the process
 
-	manager  manager // owned by the attempt in progress, if any
+	manager  serviceManager // owned by the attempt in progress, if any
 	profiles *profileServer
 	missing  *missing.Resources
 
@@ -69,7 +69,7 @@ func newReloader(all *logs.Log, o Options, s *signals) *reloader {
 	log := all.Logger()
 	return &reloader{
 		log: log, logs: all, options: o, panics: panics.Catcher{Logger: log}, signals: s, supported: takeover.Supported, missing: all.Missing(),
-		asked: make(chan request, 1), ready: make(chan chan error),
+		requests: make(chan request, 1), ready: make(chan chan error),
 	}
 }
 
@@ -85,7 +85,7 @@ func (r *reloader) Reload(dryRun bool) (api.Reload, error) {
 	}
 	q := r.next(dryRun)
 	select {
-	case r.asked <- q:
+	case r.requests <- q:
 		return r.last, nil
 	default:
 		return r.last, errReloading
@@ -105,8 +105,8 @@ func (r *reloader) Reloaded() api.Reload {
 	return r.last
 }
 
-// ended logs the result of a reload, and stores it for the admin API.
-func (r *reloader) ended(v api.Reload) {
+// reportResult logs the result of a reload, and stores it for the admin API.
+func (r *reloader) reportResult(v api.Reload) {
 	switch v.State {
 	case api.Reloaded:
 		r.log.Info(v.Text, "event", "config.reloaded")
@@ -126,7 +126,7 @@ func (r *reloader) serve(ctx context.Context) {
 	defer stop()
 	done := make(chan struct{}, 1)
 	for busy := false; ; {
-		hangups, asked := r.signals.reload, r.asked
+		hangups, asked := r.signals.reload, r.requests
 		if busy {
 			hangups, asked = nil, nil
 		}
@@ -171,25 +171,25 @@ func (r *reloader) refuseAll() {
 func (r *reloader) attempt(ctx context.Context, q request) {
 	v, before := api.Reload{Number: q.number, State: api.Foreseen}, r.gateway
 	if !q.dryRun {
-		r.manager.tell(daemon.SdNotifyReloading, "reloading")
+		r.manager.notify(daemon.SdNotifyReloading, "reloading")
 	}
 	err := r.panics.Run("reload", func() error { return r.apply(ctx, q, &v) })
 	r.logs.CloseAccessExcept(r.accessLog, r.accessJSON)
 	if r.gateway != before { // the new generation has already reported the result
-		r.manager.tell(daemon.SdNotifyReady, cmp.Or(r.Reloaded().Text, "running"))
+		r.manager.notify(daemon.SdNotifyReady, cmp.Or(r.Reloaded().Text, "running"))
 		return
 	}
 	if err != nil {
 		v.State, v.Text = api.Refused, err.Error()
-		if f, ok := errors.AsType[faulty](err); ok {
+		if f, ok := errors.AsType[configError](err); ok {
 			v.Check = string(f)
 		}
 	}
 	if !q.dryRun {
 		r.gateway.NotReloaded(v.Text)
-		r.manager.tell(daemon.SdNotifyReady, "not reloaded: "+v.Text)
+		r.manager.notify(daemon.SdNotifyReady, "not reloaded: "+v.Text)
 	}
-	r.ended(v)
+	r.reportResult(v)
 }
 
 // apply reloads in place if possible, and otherwise by a binary upgrade. If the binary has changed, it may know other
@@ -218,7 +218,7 @@ func (r *reloader) replace(ctx context.Context, g *gateway.Gateway, q request, v
 	if err != nil {
 		return err
 	}
-	next, err := rehearse(ctx, program, r.options)
+	next, err := runPreflight(ctx, program, r.options)
 	if next != nil && !q.dryRun {
 		r.try(next.Config)
 	}

@@ -28,28 +28,28 @@ import (
 // docs/reference/reloads.md has the rule, and TestReleasesStartSteps makes each step fail.
 func (r *reloader) resume(ctx context.Context, before *takeover.Received) error {
 	// Repeated, in case a reload was requested while signals were ignored.
-	r.manager.tell(daemon.SdNotifyReloading, "reloading")
+	r.manager.notify(daemon.SdNotifyReloading, "reloading")
 	r.profiles.reopen(r.missing)
 	state, err := snapshot.Summarize(before.State, before.Returned, r.options.Version)
 	if err != nil {
-		return r.giveBack(before, err)
+		return r.rollBack(before, err)
 	}
 	resumeCollector := memory.Collector.Suspend(state.RestoreBytes(), state.Sockets) // clients wait until the gateway serves
 	if err := r.options.locate(state.Config); err != nil {
-		return r.giveBack(before, err)
+		return r.rollBack(before, err)
 	}
-	cfg, said := r.loadFirst()
+	cfg, diagnostics := r.loadFirst()
 	if cfg == nil {
-		return r.giveBack(before, errors.New(strings.TrimSpace(said)))
+		return r.rollBack(before, errors.New(strings.TrimSpace(diagnostics)))
 	}
-	go lastWords(said)
+	go lastWords(diagnostics)
 	if !before.Returned {
 		missing.Await(missing.Go(func() { r.reloadIfChanged(cfg) })) // catches a change made while SIGHUP was ignored
 	}
 	limitMemory(r.log)
 	g, err := r.takeOver(ctx, cfg, before, state)
 	if err != nil && before.State != nil {
-		return r.giveBack(before, err)
+		return r.rollBack(before, err)
 	}
 	if err != nil {
 		return r.reportFailure(cfg, err)
@@ -57,7 +57,7 @@ func (r *reloader) resume(ctx context.Context, before *takeover.Received) error 
 	resumeCollector()
 	r.logs.ReportUnwritten()
 	r.use(g, cfg, before.Returned)
-	r.manager.tell(daemon.SdNotifyReady, cmp.Or(r.Reloaded().Text, "running"))
+	r.manager.notify(daemon.SdNotifyReady, cmp.Or(r.Reloaded().Text, "running"))
 	go r.logFindings(cfg)
 	return nil
 }
@@ -71,8 +71,8 @@ func (r *reloader) reloadIfChanged(cfg *conf.Config) {
 // takeOver starts the gateway of cfg with the clients of the old process.
 func (r *reloader) takeOver(ctx context.Context, cfg *conf.Config, before *takeover.Received, state snapshot.Summary) (g *gateway.Gateway, err error) {
 	o := r.gatewayOptions()
-	o.Before, o.Commit, o.Returned = before.State, before.Commit, before.Why
-	o.CanReturn = func() bool { return !before.Returned && (!state.FromOlder || olderCanResume(cfg)) }
+	o.Snapshot, o.Commit, o.RollbackReason = before.State, before.Commit, before.Why
+	o.CanRollBack = func() bool { return !before.Returned && (!state.FromOlder || olderCanResume(cfg)) }
 	if path, json := accessLogOf(cfg); path != "" {
 		before.Share(path)
 		o.Access = r.logs.ResumeAccess(path, json, state.AccessLogPipe(path))
@@ -93,9 +93,9 @@ func (r *reloader) logFindings(cfg *conf.Config) {
 	logNotes(r.log, check.Notes(cfg))
 }
 
-// giveBack rolls a failed upgrade back by executing the old binary with the snapshot. It returns only if that fails, or
+// rollBack rolls a failed upgrade back by executing the old binary with the snapshot. It returns only if that fails, or
 // if this process is itself the result of a rollback.
-func (r *reloader) giveBack(before *takeover.Received, why error) error {
+func (r *reloader) rollBack(before *takeover.Received, why error) error {
 	if !before.Returned {
 		r.profiles.close()
 		r.logs.Flush() // the exec would lose queued log lines

@@ -114,11 +114,11 @@ func serve(ctx context.Context, o Options, all *logs.Log) (err error) {
 	defer tendHeap()()
 	r.serve(ctx)
 	g := r.gateway
-	r.manager.tell(daemon.SdNotifyStopping, "clients are sent to other members")
+	r.manager.notify(daemon.SdNotifyStopping, "clients are sent to other members")
 
 	drain, cut := context.WithCancel(ctx)
 	defer cut()
-	go cutBy(signals.stop, drain, cut)
+	go cancelOnSignal(signals.stop, drain, cut)
 	if err := gateway.Shutdown(ctx, drain, g); err != nil {
 		log.Error("stop incomplete", "err", err)
 		return ErrReported
@@ -135,14 +135,14 @@ func (r *reloader) launch(ctx context.Context) error {
 		return err
 	}
 	collect := deferCollection()
-	cfg, said := r.loadFirst()
+	cfg, diagnostics := r.loadFirst()
 	collect()
 	if cfg == nil {
 		r.logs.Close()
-		lastWords(said + "Gateway failed to launch\n")
+		lastWords(diagnostics + "Gateway failed to launch\n")
 		return ErrReported
 	}
-	lastWords(said)
+	lastWords(diagnostics)
 	logNotes(r.log, check.Notes(cfg))
 	limitMemory(r.log)
 	limitGarbage()
@@ -153,20 +153,20 @@ func (r *reloader) launch(ctx context.Context) error {
 		return r.reportFailure(cfg, err)
 	}
 	r.use(g, cfg, false)
-	r.manager.tell(daemon.SdNotifyReady, "running")
+	r.manager.notify(daemon.SdNotifyReady, "running")
 	return nil
 }
 
 // loadFirst loads the first configuration of the process, and saves what reloads need of it.
 func (r *reloader) loadFirst() (*conf.Config, string) {
 	o := &r.options
-	cfg, said := load(o.Config, o.Reading)
+	cfg, diagnostics := load(o.Config, o.Reading)
 	if cfg != nil {
 		r.logs.SetTimestamps(o.timestamps(cfg))
 		o.Reading = o.Reading.Fresh()
 		o.Reading.Text = cfg.Files().Text() // for reloads: a stream cannot be read again
 	}
-	return cfg, said
+	return cfg, diagnostics
 }
 
 func (r *reloader) start(ctx context.Context, cfg *conf.Config) (g *gateway.Gateway, err error) {
@@ -180,7 +180,7 @@ func (r *reloader) start(ctx context.Context, cfg *conf.Config) (g *gateway.Gate
 func (r *reloader) gatewayOptions() gateway.Options {
 	return gateway.Options{
 		Logger: r.log, Version: r.options.Version, Log: r.logs, Metrics: []metrics.Source{r.logs.Metrics},
-		Reloads: r, Reloaded: r.ended, Resolver: resolver.Default, Missing: r.missing,
+		Reloads: r, Reloaded: r.reportResult, Resolver: resolver.Default, Missing: r.missing,
 	}
 }
 
@@ -202,8 +202,8 @@ func logNotes(log *slog.Logger, notes []string) {
 	}
 }
 
-// cutBy calls cut when a stop signal arrives. It returns when drain ends.
-func cutBy(signals <-chan os.Signal, drain context.Context, cut func()) {
+// cancelOnSignal calls cut when a stop signal arrives. It returns when drain ends.
+func cancelOnSignal(signals <-chan os.Signal, drain context.Context, cut func()) {
 	for drain.Err() == nil {
 		select {
 		case <-signals:

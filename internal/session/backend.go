@@ -55,11 +55,11 @@ var ErrRedirected = errors.New("redirected to where no WebSocket can be opened")
 // sessions.
 func (w *Worker) BackendEntry() Entry { return Entry{Tally: w.tally(nil, Requests, true), index: -1} }
 
-// RestoreBackendConn restores a backend connection from the snapshot kept, and delivers its events to recv. It returns nil
+// RestoreBackendConn restores a backend connection from the snapshot snapshot, and delivers its events to recv. It returns nil
 // if the connection was not inherited. d has the backend's current WebSocket options, and may be nil. to needs no
 // address.
-func RestoreBackendConn(w *Worker, kept any, d *Dialing, to DialInfo, recv Receiver, p Passage) Dialed {
-	k, ok := kept.(interface {
+func RestoreBackendConn(w *Worker, snapshot any, d *Dialing, to DialInfo, recv Receiver, p Passage) Dialed {
+	k, ok := snapshot.(interface {
 		RestoreBackendConn(*Worker, *Dialing, DialInfo, Receiver, Passage) Dialed
 	})
 	if !ok {

@@ -13,8 +13,8 @@ type Channel interface {
 	SendFrame(f *wsproto.Frame)
 	// SendShared sends m, a batch of messages that is broadcast to many channels.
 	SendShared(m *Shared)
-	// Over reports whether the send queue is above its high-water mark. Receiver.Drained is called when it has room again.
-	Over() bool
+	// Congested reports whether the send queue is above its high-water mark. Receiver.Drained is called when it has room again.
+	Congested() bool
 	// SetHighWater sets the number of queued bytes above which Over reports true. Zero selects the engine's default.
 	SetHighWater(n int)
 	// Pause stops reading from the peer, and Resume continues. Up to one read buffer of data may still be delivered
@@ -58,7 +58,7 @@ type Receiver interface {
 	// IsWaiting reports whether a reload must postpone moving the session, as during a dial. Keep returns the receiver's
 	// snapshot for a binary upgrade, and false if it cannot be saved.
 	IsWaiting() bool
-	Keep(p Passage) (kept any, ok bool)
+	Snapshot(p Passage) (snapshot any, ok bool)
 }
 
 // Terminal provides the default methods of a [Receiver] that consumes messages itself, and does not proxy them.
@@ -73,8 +73,8 @@ func (Terminal) Pair() Pair { return nil }
 // IsWaiting reports false: a reload may move the session at any time.
 func (Terminal) IsWaiting() bool { return false }
 
-// Keep reports false: by default, the session cannot be saved for a binary upgrade.
-func (Terminal) Keep(Passage) (any, bool) { return nil, false }
+// Snapshot reports false: by default, the session cannot be saved for a binary upgrade.
+func (Terminal) Snapshot(Passage) (any, bool) { return nil, false }
 
 // A Service accepts the sessions of one or more accept URIs.
 type Service interface {

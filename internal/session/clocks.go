@@ -23,7 +23,7 @@ const (
 	// that sends more has ignored our Close frame, so neither backpressure nor a long message extends its timeout.
 	MaxBytesInFlight = 16 << 20
 
-	looksPerCloseTimeout = 5
+	checksPerCloseTimeout = 5
 	// earlyAnswerTime is the longest interval between checks of a closing peer that was sent no message. Such a peer has
 	// no delivery to confirm, so the gateway soon answers the close in its place.
 	earlyAnswerTime = 500 * time.Millisecond
@@ -107,7 +107,7 @@ func (c *CloseClock) Start(w *Worker, p *ClosingPeer) {
 	now := w.Ticks()
 	*c = CloseClock{
 		began: now, held: now, advanced: now, heard: now, workload: p.Sent.Workload(w, p.Side), first: p.Received, last: p.Received,
-		side: p.Side, isSet: true, wasAwaited: c.wasAwaited || p.IsAwaited(), interval: w.CloseTimeout / looksPerCloseTimeout,
+		side: p.Side, isSet: true, wasAwaited: c.wasAwaited || p.IsAwaited(), interval: w.CloseTimeout / checksPerCloseTimeout,
 	}
 	if c.wasAwaited && p.Sent.IsEmpty() {
 		c.interval = min(c.interval, earlyAnswerTime)
@@ -136,9 +136,9 @@ func (c *CloseClock) Paused() { c.wasPaused = true }
 // the other gateway enforces a timeout itself.
 func (c *CloseClock) NoteGatewayProgress() { c.hasReported = true }
 
-// Look reports whether the wait for the Close frame of p has timed out. If not, it tells a waiting other side of the
+// Check reports whether the wait for the Close frame of p has timed out. If not, it tells a waiting other side of the
 // proxied session to keep waiting, or acknowledges its close if p was never sent a message.
-func (c *CloseClock) Look(w *Worker, p *ClosingPeer) (hasExpired bool) {
+func (c *CloseClock) Check(w *Worker, p *ClosingPeer) (hasExpired bool) {
 	if !c.isSet || c.side != p.Side {
 		c.Start(w, p)
 	}

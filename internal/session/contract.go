@@ -16,7 +16,7 @@ type Session interface {
 	RemoteAddr() netip.AddrPort
 	// Connection returns the peer's connection, or nil while it has none.
 	Connection() Transport
-	// Served returns the service's state for the session: its [Pair], its httpsite.Visitor, or nil.
+	// Served returns the service's state for the session: its [Pair], its httpsite.RequestHandler, or nil.
 	Served() any
 	// Describe fills in the fields of a that depend on the kind of session.
 	Describe(a *About)
@@ -27,10 +27,10 @@ type Session interface {
 	IsWaiting() bool
 	// Reassign moves the session to the route r after a configuration reload. site is the service of r if that tracks upgraded
 	// connections as backend load, and nil otherwise.
-	Reassign(r *Route, site ClaimHolder)
-	// Keep returns a snapshot of the session for a binary upgrade, without changing the session. It reports false if the
+	Reassign(r *Route, holder ClaimHolder)
+	// Snapshot returns a snapshot of the session for a binary upgrade, without changing the session. It reports false if the
 	// new process cannot take the session over. kept is nil or a pointer to a type registered with columns.Register.
-	Keep(p Passage) (kept any, ok bool)
+	Snapshot(p Passage) (snapshot any, ok bool)
 	// Evict closes an open session that cannot be passed to the new process in a binary upgrade.
 	Evict()
 	// Revoke closes a session whose client has lost its access. No further data from the client reaches a backend.

@@ -102,8 +102,8 @@ type Unqueued struct{ transport.Defaults }
 // Pending returns the number of queued bytes, which is always 0.
 func (Unqueued) Pending() int { return 0 }
 
-// Over reports whether the send queue is full, which is never the case.
-func (Unqueued) Over() bool { return false }
+// Congested reports whether the send queue is full, which is never the case.
+func (Unqueued) Congested() bool { return false }
 
 // SetHighWater does nothing, because there is no send queue.
 func (Unqueued) SetHighWater(int) {}

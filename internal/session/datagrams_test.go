@@ -90,7 +90,7 @@ func TestLongMessageOnADatagramStream(t *testing.T) {
 // oneStream is a passage of one transport.
 type oneStream struct{ t *sessiontest.Tape }
 
-func (p oneStream) Keep(t session.Transport) (int, bool) { return 0, t == p.t }
+func (p oneStream) Save(t session.Transport) (int, bool) { return 0, t == p.t }
 func (p oneStream) Continue(_ int, open func(session.Transport) session.Handler) {
 	p.t.Handler = open(p.t)
 }
@@ -102,12 +102,12 @@ func TestDatagramStreamGoesOn(t *testing.T) {
 	c := l.Dials[0]
 	stream := streamOf("whole")
 	c.Data(stream[:4])
-	kept, ok := s.Keep(oneStream{c})
+	kept, ok := s.Snapshot(oneStream{c})
 	if !ok {
 		t.Fatal("it cannot go on")
 	}
 	next := new(sessiontest.Tape)
-	kept.(*session.KeptStream).RestoreBackendConn(w, nil, session.DialInfo{}, echo{}, oneStream{next})
+	kept.(*session.StreamSnapshot).RestoreBackendConn(w, nil, session.DialInfo{}, echo{}, oneStream{next})
 	if next.Data(stream[4:]); !bytes.Equal(next.Out.Bytes(), stream) {
 		t.Errorf("echo %q, want %q", next.Out.Bytes(), stream)
 	}

@@ -126,7 +126,7 @@ func (e *Entry) EndedBy(who Party, err error) {
 	e.Note(n)
 }
 
-// BackendEnded records that the backend has ended the session of client, which is a [Channel], a httpsite.Visit or
+// BackendEnded records that the backend has ended the session of client, which is a [Channel], a httpsite.RequestContext or
 // nil.
 func BackendEnded(client any, err error) {
 	if c, ok := client.(interface{ EndedBy(Party, error) }); ok {
@@ -140,7 +140,7 @@ func (e *Entry) SaveClientAddr() {
 		return
 	}
 	if w := e.Worker(); !w.clients[e].IsValid() {
-		w.clients[e] = (*w.conversations.at(int(e.index))).RemoteAddr()
+		w.clients[e] = (*w.sessions.at(int(e.index))).RemoteAddr()
 	}
 }
 
@@ -196,9 +196,9 @@ const defaultQueue = 16 << 20
 
 // fitQueue raises the send queue limit of a backend connection to fit the largest message that a client of r may send.
 // Most messages are streamed, but compressed and emulated ones are written whole.
-func fitQueue(far Channel, r *Route) {
+func fitQueue(backendConn Channel, r *Route) {
 	limit := int(min(2*min(r.Options.Limits.MaxMessage, 1<<30), 1<<31-1))
-	if t := far.Connection(); t != nil && limit > defaultQueue {
+	if t := backendConn.Connection(); t != nil && limit > defaultQueue {
 		t.SetLimit(limit)
 	}
 }

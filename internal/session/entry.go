@@ -150,14 +150,14 @@ func (e *Entry) endsWith(why End, cause error) {
 	}
 	t := e.Tally
 	w := t.worker
-	if w.CutOff == nil || t.Route == nil {
+	if w.OnCutoff == nil || t.Route == nil {
 		return
 	}
 	c := Cutoff{Route: t.Route, Carrier: t.Carrier, Dialed: t.Dialed, Why: why, Cause: cause}
 	if e.index >= 0 && !t.Dialed {
-		c.Client = (*w.conversations.at(int(e.index))).RemoteAddr()
+		c.Client = (*w.sessions.at(int(e.index))).RemoteAddr()
 	}
-	w.CutOff(c)
+	w.OnCutoff(c)
 }
 
 // Because says why ch is closed next.

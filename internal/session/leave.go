@@ -33,9 +33,9 @@ func (q *quota) spend(leave func() bool) bool {
 
 func (q *quota) isSpent() bool { return q.left.Load() <= 0 }
 
-// share posts job to every worker's loop, with a shared quota of n clients. The order is random, because the first worker
+// postWithQuota posts job to every worker's loop, with a shared quota of n clients. The order is random, because the first worker
 // may use up the quota.
-func share(workers []*Worker, n int, job func(*Worker, *quota)) {
+func postWithQuota(workers []*Worker, n int, job func(*Worker, *quota)) {
 	if n <= 0 {
 		return
 	}
@@ -60,16 +60,16 @@ func (f Filter) has(c Session) bool { return f != nil && f(c) }
 // CloseSome closes up to n open sessions across all workers, except those that spared selects; see [Worker.CloseSome].
 // It is safe for any goroutine, and does not wait.
 func CloseSome(workers []*Worker, n int, code wsproto.Code, spared Filter) {
-	share(workers, n, func(w *Worker, q *quota) { w.closeSome(q, code, spared) })
+	postWithQuota(workers, n, func(w *Worker, q *quota) { w.closeSome(q, code, spared) })
 }
 
 // MoveOrCloseSome sheds up to n clients of the workers. Those that support it are asked to reconnect before they disconnect.
 // Others are closed with code, unless spared selects them. It does not wait.
 func MoveOrCloseSome(workers []*Worker, n int, code wsproto.Code, spared Filter) {
-	share(workers, n, func(w *Worker, q *quota) {
+	postWithQuota(workers, n, func(w *Worker, q *quota) {
 		w.moveSome(q, anySession, func() {
-			if w.Count() > len(w.movers) {
-				w.closeSome(q, code, func(c Session) bool { _, moves := w.movers[c.entry()]; return moves || spared.has(c) })
+			if w.Count() > len(w.moveTokens) {
+				w.closeSome(q, code, func(c Session) bool { _, moves := w.moveTokens[c.entry()]; return moves || spared.has(c) })
 			}
 		})
 	})
@@ -141,13 +141,13 @@ func IsKicked(c Session) bool { return c.entry().end == ByOperator }
 // IsDrained reports whether the gateway is closing c to shed clients, as in a graceful shutdown.
 func IsDrained(c Session) bool { return c.entry().end == ByDrain }
 
-// CloseMatching closes the open sessions that which selects, HTTP requests included. It is safe for any goroutine;
+// CloseMatching closes the open sessions that match selects, HTTP requests included. It is safe for any goroutine;
 // it does not wait.
-func CloseMatching(workers []*Worker, code wsproto.Code, which func(*Worker, Session) bool) {
+func CloseMatching(workers []*Worker, code wsproto.Code, match func(*Worker, Session) bool) {
 	for _, w := range workers {
 		w.Loop.Post(func() {
 			w.Walk(func(c Session) bool {
-				if which(w, c) {
+				if match(w, c) {
 					CloseNow(c, code)
 				}
 				return true
@@ -181,7 +181,7 @@ func Release(workers []*Worker, surplus, limit int, sent *atomic.Int64) {
 			leaving.Add(int64(w.leaving))
 			loopsCounted := counted.Add(1)
 			if loopsCounted == int64(len(workers)) {
-				share(workers, min(surplus-int(leaving.Load()), limit), func(w *Worker, q *quota) { w.release(q, sent) })
+				postWithQuota(workers, min(surplus-int(leaving.Load()), limit), func(w *Worker, q *quota) { w.release(q, sent) })
 			}
 		})
 	}
@@ -206,10 +206,10 @@ func (w *Worker) release(q *quota, sent *atomic.Int64) {
 
 // SendBack makes up to n clients that match the filter reconnect, and returns their number. HTTP requests that have not
 // been upgraded are left to finish. It must not be called on a loop.
-func SendBack(ctx context.Context, workers []*Worker, n int, which func(Session) bool) (sent int, err error) {
+func SendBack(ctx context.Context, workers []*Worker, n int, match func(Session) bool) (sent int, err error) {
 	q := newQuota(n)
 	err = WalkAll(ctx, workers, func(w *Worker, c Session) bool {
-		if canLeave(c) && which(c) {
+		if canLeave(c) && match(c) {
 			q.spend(func() bool { return w.sendBack(c) })
 		}
 		return !q.isSpent()
@@ -217,12 +217,12 @@ func SendBack(ctx context.Context, workers []*Worker, n int, which func(Session)
 	return n - int(q.left.Load()), err
 }
 
-// CountReturnable returns how many open sessions match which and could be made to reconnect by [SendBack]. Plain HTTP
+// CountReturnable returns how many open sessions match match and could be made to reconnect by [SendBack]. Plain HTTP
 // requests do not count. It must not be called on a loop.
-func CountReturnable(ctx context.Context, workers []*Worker, which func(Session) bool) (int, error) {
+func CountReturnable(ctx context.Context, workers []*Worker, match func(Session) bool) (int, error) {
 	var n atomic.Int64
 	err := WalkAll(ctx, workers, func(_ *Worker, c Session) bool {
-		if canLeave(c) && which(c) {
+		if canLeave(c) && match(c) {
 			n.Add(1)
 		}
 		return true
@@ -234,21 +234,21 @@ func CountReturnable(ctx context.Context, workers []*Worker, which func(Session)
 // false if the client was already asked, or cannot be interrupted now.
 func (w *Worker) sendBack(c Session) bool {
 	e := c.entry()
-	word, moves := w.movers[e]
+	token, moves := w.moveTokens[e]
 	if !moves {
 		return !checkTransfer(c) && closeForDrain(c, wsproto.CodeServiceRestart)
 	}
-	return word != asked && w.ask(e)
+	return token != askedToMove && w.askToMove(e)
 }
 
-// SendBackNewest makes the n newest clients that match which reconnect, except resumable sessions. A client that returns
+// SendBackNewest makes the n newest clients that match match reconnect, except resumable sessions. A client that returns
 // to this gateway is thus chosen again, and older sessions are left alone.
-func SendBackNewest(ctx context.Context, workers []*Worker, n int, which func(Session) bool) error {
+func SendBackNewest(ctx context.Context, workers []*Worker, n int, match func(Session) bool) error {
 	last := LastID()
 	rank := func(c Session) uint32 { return (last - c.entry().id) & (1<<31 - 1) } // IDs wrap around.
 	byLoop := make([][]uint32, len(workers))
 	err := WalkAll(ctx, workers, func(w *Worker, c Session) bool {
-		if canLeave(c) && c.Kind() != KindResumable && which(c) {
+		if canLeave(c) && c.Kind() != KindResumable && match(c) {
 			i := slices.Index(workers, w)
 			byLoop[i] = append(byLoop[i], rank(c))
 		}
@@ -274,7 +274,7 @@ const minDetachAge = time.Second
 // DetachSome disconnects up to n clients that can resume their sessions at a gateway behind this one. It is safe for
 // any goroutine, and does not wait.
 func DetachSome(workers []*Worker, n int, code wsproto.Code) {
-	share(workers, n, func(w *Worker, q *quota) {
+	postWithQuota(workers, n, func(w *Worker, q *quota) {
 		w.Walk(func(c Session) bool {
 			if c.entry().State == StateOpen && c.entry().Age() >= minDetachAge {
 				q.spend(func() bool { return c.Detach(code) })

@@ -59,7 +59,7 @@ func (l *list) remove(e *Entry, o *origins) {
 func (w *Worker) Replace(c, successor Session) {
 	from, to := c.entry(), successor.entry()
 	*to = *from
-	w.conversations.put(int(to.index), successor)
+	w.sessions.put(int(to.index), successor)
 	from.index = -1
 	moveKey(w.users, from, to)
 	moveKey(w.targets, from, to)

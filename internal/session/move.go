@@ -11,20 +11,20 @@ import (
 // moveHeader carries the move token. Browsers cannot set headers on a WebSocket, and use the query instead.
 const moveHeader = "Kz-Move"
 
-// Mover returns the token by which a handshake announces that the client can move to a new connection, or "".
-func Mover(r *http1.Request) string {
-	word, _ := r.Header(moveHeader)
-	if word == nil {
-		word, _ = r.QueryParam(".kmove")
+// MoveToken returns the token by which a handshake announces that the client can move to a new connection, or "".
+func MoveToken(r *http1.Request) string {
+	token, _ := r.Header(moveHeader)
+	if token == nil {
+		token, _ = r.QueryParam(".kmove")
 	}
-	if !IsClientToken(word) {
+	if !IsClientToken(token) {
 		return ""
 	}
-	return string(word)
+	return string(token)
 }
 
-// asked replaces a client's token in Worker.movers once the client has been asked to move.
-const asked = ""
+// askedToMove replaces a client's token in Worker.movers once the client has been asked to move.
+const askedToMove = ""
 
 // MoveSome asks up to n clients to open a new connection and then close their current one. Only clients that have
 // announced support are asked. It is safe for any goroutine, and does not wait.
@@ -39,30 +39,30 @@ func MoveUnlessResumable(workers []*Worker, n int) {
 }
 
 // MoveMatching asks up to n clients that match the filter to switch to a new connection, like [MoveSome].
-func MoveMatching(workers []*Worker, n int, which func(Session) bool) {
-	share(workers, n, func(w *Worker, q *quota) { w.moveSome(q, which, nil) })
+func MoveMatching(workers []*Worker, n int, match func(Session) bool) {
+	postWithQuota(workers, n, func(w *Worker, q *quota) { w.moveSome(q, match, nil) })
 }
 
 // moveSome asks the clients that match the filter to switch to a new connection, until the quota q is used up or all
-// have been asked. It then calls done, which may be nil.
-func (w *Worker) moveSome(q *quota, which func(Session) bool, done func()) {
+// have been asked. It then calls done, match may be nil.
+func (w *Worker) moveSome(q *quota, match func(Session) bool, done func()) {
 	w.Walk(func(c Session) bool {
-		if e := c.entry(); w.movers[e] != asked && which(c) {
-			q.spend(func() bool { return w.ask(e) })
+		if e := c.entry(); w.moveTokens[e] != askedToMove && match(c) {
+			q.spend(func() bool { return w.askToMove(e) })
 		}
-		return !q.isSpent() && w.leaving < len(w.movers)
+		return !q.isSpent() && w.leaving < len(w.moveTokens)
 	}, done)
 }
 
-// ask tells the client of e to open a new connection and close its current one. It reports false if the request cannot be
+// askToMove tells the client of e to open a new connection and close its current one. It reports false if the request cannot be
 // sent now.
-func (w *Worker) ask(e *Entry) bool {
-	c := *w.conversations.at(int(e.index))
-	wasSent := c.SendSignal(append([]byte("\uf0ffM"), w.movers[e]...))
+func (w *Worker) askToMove(e *Entry) bool {
+	c := *w.sessions.at(int(e.index))
+	wasSent := c.SendSignal(append([]byte("\uf0ffM"), w.moveTokens[e]...))
 	if !wasSent {
 		return false
 	}
-	w.movers[e] = asked
+	w.moveTokens[e] = askedToMove
 	w.leaving++
 	e.Ends(ByDrain)
 	return true
@@ -70,32 +70,32 @@ func (w *Worker) ask(e *Entry) bool {
 
 // SetMoveToken records the token with which the client of c can be asked to switch to a new connection, even if the
 // client was asked before. An empty token is ignored.
-func (w *Worker) SetMoveToken(c Session, word string) {
-	if word == "" {
+func (w *Worker) SetMoveToken(c Session, token string) {
+	if token == "" {
 		return
 	}
-	if before, moves := w.movers[c.entry()]; moves && before == asked {
+	if before, moves := w.moveTokens[c.entry()]; moves && before == askedToMove {
 		w.leaving--
 	}
-	w.movers[c.entry()] = word
+	w.moveTokens[c.entry()] = token
 }
 
 // MoveTokenOf returns the token with which the client of c can be asked to switch to a new connection. It is "" if the
 // client lacks support, or was already asked.
-func (w *Worker) MoveTokenOf(c Session) string { return w.movers[c.entry()] }
+func (w *Worker) MoveTokenOf(c Session) string { return w.moveTokens[c.entry()] }
 
 // MaxTokenLen is the maximum length of a token that a client chooses, in bytes.
 const MaxTokenLen = 32
 
 // IsClientToken reports whether its argument is a valid client-chosen token: 1 to MaxTokenLen digits and lowercase
 // letters.
-func IsClientToken(word []byte) bool {
-	for _, c := range word {
+func IsClientToken(token []byte) bool {
+	for _, c := range token {
 		isDigit := '0' <= c && c <= '9'
 		isLower := 'a' <= c && c <= 'z'
 		if !isDigit && !isLower {
 			return false
 		}
 	}
-	return len(word) > 0 && len(word) <= MaxTokenLen
+	return len(token) > 0 && len(token) <= MaxTokenLen
 }

@@ -175,10 +175,10 @@ type ReadProgress struct {
 	unread busyUntil // unread estimates when the peer will have read the bytes that its kernel has received.
 }
 
-// Look reports whether the peer at t had a backlog at the last call, and has received some of it since. A kernel
+// Check reports whether the peer at t had a backlog at the last call, and has received some of it since. A kernel
 // accepts data in large, rare steps, so each step counts as progress for as long as it may take to read, up to
 // [MaxReadTime].
-func (r *ReadProgress) Look(w *Worker, t Transport) bool {
+func (r *ReadProgress) Check(w *Worker, t Transport) bool {
 	last, now := *r, w.Ticks()
 	mark, isBehind := t.Backlog()
 	r.mark = uint32(mark) << 1

@@ -21,16 +21,16 @@ type Request struct {
 	// those cases, only the fields below that the protocol provides are set.
 	Head *http1.Request
 
-	Method []byte        // Method is the effective method, after any method override.
-	Host   []byte        // Host is the host as the client wrote it. It may be empty in HTTP/1.0.
-	Secure bool          // The client speaks TLS, with us or with a proxy in front of us.
-	Path   []byte        // Path is the path as sent, without the query or a method override prefix.
-	Accept string        // Accept is the path of the accept URI that has matched.
-	Below  []byte        // Below is the rest of Path after the path of the accept URI.
-	Query  []byte        // Query is the raw query string.
-	Fields []http1.Field // Fields are the request's header fields.
-	Origin []byte        // Origin is the web origin of the client's page, or nil.
-	ID     string        // ID identifies the request in logs and to backends. It is empty if IDs are off.
+	Method  []byte        // Method is the effective method, after any method override.
+	Host    []byte        // Host is the host as the client wrote it. It may be empty in HTTP/1.0.
+	Secure  bool          // The client speaks TLS, with us or with a proxy in front of us.
+	Path    []byte        // Path is the path as sent, without the query or a method override prefix.
+	Accept  string        // Accept is the path of the accept URI that has matched.
+	Subpath []byte        // Subpath is the rest of Path after the path of the accept URI.
+	Query   []byte        // Query is the raw query string.
+	Fields  []http1.Field // Fields are the request's header fields.
+	Origin  []byte        // Origin is the web origin of the client's page, or nil.
+	ID      string        // ID identifies the request in logs and to backends. It is empty if IDs are off.
 
 	// IsOriginClaimed is set if Origin was taken from the URL of a GET request, where any web page can forge it. Such an
 	// origin is not forwarded to backends.
@@ -43,21 +43,21 @@ type Request struct {
 	Ticket    any       // Ticket is the authenticator's own record of the login.
 
 	// The remaining fields are set only for a request that opens a session.
-	Protocols []string  // Protocols are the subprotocols that a backend may choose from, in the client's order.
-	Protocol  string    // Protocol is the negotiated subprotocol, or "".
-	Deflate   bool      // The client has negotiated permessage-deflate.
-	Since     []byte    // Since is the client's last position in a feed, or nil if it has not asked for [Positions].
-	Owners    []*Route  // Owners are the other routes whose logins and limits apply. It is usually nil.
-	Target    Target    // Target is the requested host and path, or empty for the accept URI itself.
-	Asked     time.Time // Asked is when the client began to wait for a [HandshakeFunc], possibly in the previous process. Zero means now.
-	Begun     any       // Begun is the service's state from [HandshakeResponse].Begun, or nil.
-	Vendor    bool      // The client used KAAZING's extended handshake, and expects the close codes of KAAZING Gateway.
+	Protocols    []string  // Protocols are the subprotocols that a backend may choose from, in the client's order.
+	Protocol     string    // Protocol is the negotiated subprotocol, or "".
+	Deflate      bool      // The client has negotiated permessage-deflate.
+	Since        []byte    // Since is the client's last position in a feed, or nil if it has not asked for [Positions].
+	Owners       []*Route  // Owners are the other routes whose logins and limits apply. It is usually nil.
+	Target       Target    // Target is the requested host and path, or empty for the accept URI itself.
+	WaitingSince time.Time // WaitingSince is when the client began to wait for a [HandshakeFunc], possibly in the previous process. Zero means now.
+	Begun        any       // Begun is the service's state from [HandshakeResponse].Begun, or nil.
+	Kaazing      bool      // The client used KAAZING's extended handshake, and expects the close codes of KAAZING Gateway.
 }
 
 // CloneTarget returns a deep copy of the parts of r that may be forwarded to a backend: the host, path, query, header
 // fields and ID.
 func (r *Request) CloneTarget() Request {
-	own := Request{Host: bytes.Clone(r.Host), Secure: r.Secure, Below: bytes.Clone(r.Below), Query: bytes.Clone(r.Query), ID: r.ID}
+	own := Request{Host: bytes.Clone(r.Host), Secure: r.Secure, Subpath: bytes.Clone(r.Subpath), Query: bytes.Clone(r.Query), ID: r.ID}
 	own.Fields = make([]http1.Field, len(r.Fields))
 	for i, f := range r.Fields {
 		own.Fields[i] = http1.Field{Name: bytes.Clone(f.Name), Value: bytes.Clone(f.Value)}
@@ -73,7 +73,7 @@ type Upgrade struct {
 	Request                   // Request is passed to Service.Open.
 	Heartbeat  []byte         // Heartbeat is the text message that the client uses as a ping, or nil.
 	Progress   bool           // The client gets progress reports.
-	Mover      string         // Mover is the token of a client that can move to a new connection; see [Mover].
+	MoveToken  string         // MoveToken is the token of a client that can move to a new connection; see [MoveToken].
 	Extensions wsx.Extensions // Extensions are the negotiated extensions of KAAZING Gateway.
 	Arrival    Arrival
 

@@ -72,8 +72,8 @@ func (r *Route) Tune(t Transport) {
 // Discard is the receiver of a session that its service refused, or has yet to open.
 type Discard struct{ Terminal }
 
-// Keep reports success with an empty snapshot, because there is no state to save for a binary upgrade.
-func (Discard) Keep(Passage) (any, bool) { return nil, true }
+// Snapshot reports success with an empty snapshot, because there is no state to save for a binary upgrade.
+func (Discard) Snapshot(Passage) (any, bool) { return nil, true }
 
 // Frame discards the received frame.
 func (Discard) Frame(Channel, *wsproto.Frame) {}
@@ -110,7 +110,7 @@ func (w *Worker) RecordArrival(c Session, u *Upgrade) {
 	if u.Arrival != Direct {
 		e.Tally.Balanced++
 	}
-	w.SetMoveToken(c, u.Mover)
+	w.SetMoveToken(c, u.MoveToken)
 	w.SetOwners(c, u.Owners) // The throttle, which is created next, needs the limits of these routes.
 }
 
@@ -173,18 +173,18 @@ func (r *Route) isRetired() bool {
 // DropRetiredRoutes removes the references of w to routes that a reload has replaced, so that they can be freed. It also
 // deletes the counters of removed accept URIs.
 func DropRetiredRoutes(w *Worker) {
-	for key, t := range w.tallies {
+	for key, t := range w.counters {
 		if latest := t.Route.Latest(); latest.isRetired() {
-			delete(w.tallies, key)
+			delete(w.counters, key)
 		} else if latest != t.Route {
-			w.tallies[key] = w.newTally(latest, key, t.Counts)
+			w.counters[key] = w.newTally(latest, key, t.Counts)
 		}
 	}
 }
 
-// DropTally deletes the worker's counters for the internal route r and the protocol by, so that operators do not see them.
-func DropTally(w *Worker, r *Route, by Carrier) {
-	delete(w.tallies, tallyKey{state: r.state(), by: by})
+// DropCounters deletes the worker's counters for the internal route r and the protocol by, so that operators do not see them.
+func DropCounters(w *Worker, r *Route, by Carrier) {
+	delete(w.counters, tallyKey{state: r.state(), by: by})
 }
 
 // A Target is the authority and the decoded path of a client's request, such as "example.com/chat/room1". It is stored
@@ -231,7 +231,7 @@ func (w *Worker) setOwners(e *Entry, owners []*Route) {
 	}
 }
 
-// OwnersOf returns the other routes whose logins and limits apply to a [Channel] or a httpsite.Visit. The caller must
+// OwnersOf returns the other routes whose logins and limits apply to a [Channel] or a httpsite.RequestContext. The caller must
 // not modify them.
 func OwnersOf(client any) []*Route {
 	if e := entryOf(client); e != nil {

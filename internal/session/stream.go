@@ -100,7 +100,7 @@ func (s *Stream) HasBacklog() bool {
 	if throttle, ok := s.t.(*Throttle); ok && throttle.waiting && !s.IsDatagrams() {
 		return true
 	}
-	return IsBehind(s.t) || s.Over()
+	return IsBehind(s.t) || s.Congested()
 }
 
 // Kind returns [KindDatagrams] for UDP, and [KindBytes] for TCP.
@@ -224,8 +224,8 @@ func (s *Stream) Resume() {
 	s.t.Resume()
 }
 
-// Over reports whether the send queue is above its high-water mark.
-func (s *Stream) Over() bool { return s.t.Over() && s.NoteFull(s.t) }
+// Congested reports whether the send queue is above its high-water mark.
+func (s *Stream) Congested() bool { return s.t.Congested() && s.NoteFull(s.t) }
 
 // SetHighWater sets the size of the send queue, in bytes, above which backpressure applies.
 func (s *Stream) SetHighWater(n int) { s.t.SetHighWater(n) }

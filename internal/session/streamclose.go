@@ -240,7 +240,7 @@ func (c *streamClosing) check(s *Stream) {
 		peer.Pair.AnswerCloseFor(s)
 	}
 	peer = c.peer(s)
-	hasExpired := c.clock.Look(s.Worker(), peer)
+	hasExpired := c.clock.Check(s.Worker(), peer)
 	switch {
 	case !hasExpired, c.hasReplyTime(s, peer):
 		c.wasPaused, c.interval = s.isPaused(), min(max(2*c.interval, Tick), earlyAnswerTime)

@@ -55,7 +55,7 @@ func (s *Stream) Failure() StreamFailure {
 // hasLostOutput reports whether the connection of s has failed with bytes that its peer has not received.
 func hasLostOutput(s *Stream) bool {
 	if s.Failure() == BrokenOff {
-		return s.t.Over()
+		return s.t.Congested()
 	}
 	return s.Failure() == WriteRefused && !s.tail.isOneRecord
 }

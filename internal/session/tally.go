@@ -177,7 +177,7 @@ type tallyKey struct {
 // tally returns the tally of r. The worker remembers only that of the latest route, so it holds on to no old generation.
 func (w *Worker) tally(r *Route, by Carrier, dialed bool) *Tally {
 	key := tallyKey{r.state(), by, dialed}
-	t := w.tallies[key]
+	t := w.counters[key]
 	if t != nil && t.Route == r {
 		return t
 	}
@@ -188,7 +188,7 @@ func (w *Worker) tally(r *Route, by Carrier, dialed bool) *Tally {
 		t = w.newTally(latest, key, t.Counts)
 	}
 	if !latest.isRetired() {
-		w.tallies[key] = t
+		w.counters[key] = t
 	}
 	if r != latest {
 		return w.newTally(r, key, t.Counts)
@@ -208,18 +208,18 @@ func (w *Worker) newTally(r *Route, key tallyKey, counts *Counts) *Tally {
 func (w *Worker) Tally(r *Route, by Carrier) *Tally { return w.tally(r, by, false) }
 
 // LiveTallies yields the tallies themselves, which only the loop may read.
-func (w *Worker) LiveTallies() iter.Seq[*Tally] { return maps.Values(w.tallies) }
+func (w *Worker) LiveTallies() iter.Seq[*Tally] { return maps.Values(w.counters) }
 
 // Tallies gives copies of all tallies.
 func (w *Worker) Tallies() []Tally {
-	list := make([]Tally, 0, len(w.tallies))
-	for _, t := range w.tallies {
+	list := make([]Tally, 0, len(w.counters))
+	for _, t := range w.counters {
 		t.Queued = 0
 	}
 	for e, t := range w.full {
 		e.Tally.Queued += int64(t.Pending())
 	}
-	for _, t := range w.tallies {
+	for _, t := range w.counters {
 		counts := *t.Counts
 		list = append(list, *t)
 		list[len(list)-1].Counts = &counts

@@ -371,9 +371,9 @@ func IsThrottling(h Handler) bool {
 
 func (t *Throttle) isWaiting() bool { return t.waiting }
 
-// A KeptThrottle saves a client's rate limiter for a binary upgrade. Its token buckets are not saved: they restart empty
+// A ThrottleSnapshot saves a client's rate limiter for a binary upgrade. Its token buckets are not saved: they restart empty
 // if the client was being throttled, and otherwise full.
-type KeptThrottle struct {
+type ThrottleSnapshot struct {
 	Held                 []byte
 	Waiting, Paused, EOF bool
 	Framing              Framing
@@ -382,7 +382,7 @@ type KeptThrottle struct {
 
 // SnapshotThrottle returns the snapshot of t, or nil if t is no throttle or has no state to save. It reports false if t
 // holds input and the new process is too old to restore it.
-func SnapshotThrottle(t Transport, p Passage) (k *KeptThrottle, ok bool) {
+func SnapshotThrottle(t Transport, p Passage) (k *ThrottleSnapshot, ok bool) {
 	th, ok := t.(*Throttle)
 	if !ok {
 		return nil, true
@@ -391,16 +391,16 @@ func SnapshotThrottle(t Transport, p Passage) (k *KeptThrottle, ok bool) {
 	if !th.waiting && !tracks {
 		return nil, true
 	}
-	k = &KeptThrottle{Held: slices.Clone(th.held), Waiting: th.waiting, Paused: th.paused, EOF: th.eof, Framing: th.framing}
+	k = &ThrottleSnapshot{Held: slices.Clone(th.held), Waiting: th.waiting, Paused: th.paused, EOF: th.eof, Framing: th.framing}
 	if tracks {
 		k.Cursor = th.cursor.Append(nil)
 	}
-	return k, !th.waiting || Reads(p, 2)
+	return k, !th.waiting || CanReadSnapshot(p, 2)
 }
 
 // Restore rebuilds the throttle around t after a binary upgrade. If k is nil, it calls [Entry.Throttled] with the
 // framing f.
-func (k *KeptThrottle) Restore(e *Entry, t Transport, h Handler, f Framing) Transport {
+func (k *ThrottleSnapshot) Restore(e *Entry, t Transport, h Handler, f Framing) Transport {
 	if k == nil {
 		return e.Throttled(t, h, f)
 	}

@@ -29,12 +29,12 @@ func Transfer(s Service, ch Channel, old Receiver) Receiver {
 
 // Reassign moves an open session to r; see [Session].Reassign. It reports false, and changes nothing, if the session
 // cannot move yet.
-func Reassign(c Session, r *Route, site ClaimHolder) bool {
+func Reassign(c Session, r *Route, holder ClaimHolder) bool {
 	if c.IsWaiting() {
 		return false
 	}
 	relist(c, r)
-	c.Reassign(r, site)
+	c.Reassign(r, holder)
 	Recount(c)
 	return true
 }
@@ -72,14 +72,14 @@ func (s *Stream) Reassign(r *Route, _ ClaimHolder) {
 }
 
 // ReassignBackend moves the counters of a backend connection to the route to which a reload has moved its client.
-func ReassignBackend(far, near Channel) {
-	if e := far.entry(); e.Route() != nil && !e.IsReported() {
-		e.recount(near.Route())
-		fitQueue(far, e.Route())
+func ReassignBackend(backendConn, clientConn Channel) {
+	if e := backendConn.entry(); e.Route() != nil && !e.IsReported() {
+		e.recount(clientConn.Route())
+		fitQueue(backendConn, e.Route())
 	}
 }
 
-// OriginOf returns the web origin of the client of c, in the form of [Kept].Origin.
+// OriginOf returns the web origin of the client of c, in the form of [Snapshot].Origin.
 func OriginOf(c Session) string {
 	e := c.entry()
 	return e.Worker().origins.name(e.index)
@@ -89,8 +89,8 @@ func OriginOf(c Session) string {
 // this process.
 type Inspection struct{}
 
-// Keep reports success without passing the connection to another process.
-func (Inspection) Keep(Transport) (int, bool) { return 0, true }
+// Save reports success without passing the connection to another process.
+func (Inspection) Save(Transport) (int, bool) { return 0, true }
 
 // Continue does nothing, because there is no inherited connection to restore.
 func (Inspection) Continue(int, func(Transport) Handler) {}

@@ -29,7 +29,7 @@ type Cursor struct {
 
 // Cursor opens a cursor. It must be read to its end or closed: each open cursor makes Remove a little slower.
 func (w *Worker) Cursor() *Cursor {
-	l := &w.conversations
+	l := &w.sessions
 	c := &Cursor{l, l.n}
 	l.cursors = append(l.cursors, c)
 	return c

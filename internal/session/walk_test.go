@@ -38,7 +38,7 @@ func TestConcurrentWalksVisitEachConversationOnce(t *testing.T) {
 	rnd := rand.New(rand.NewPCG(1, 2))
 	names := 0
 	add := func() { names++; addListed(w, route, names) }
-	pick := func() *listed { return (*w.conversations.at(rnd.IntN(w.Count()))).(*listed) }
+	pick := func() *listed { return (*w.sessions.at(rnd.IntN(w.Count()))).(*listed) }
 	for range 8 * PerTurn {
 		add()
 	}
@@ -88,8 +88,8 @@ func TestConcurrentWalksVisitEachConversationOnce(t *testing.T) {
 	for len(loop.Posts) > 0 {
 		loop.Turn()
 	}
-	if finished != walks || len(w.conversations.cursors) > 0 {
-		t.Errorf("%d of %d walks finished, %d cursors are open", finished, walks, len(w.conversations.cursors))
+	if finished != walks || len(w.sessions.cursors) > 0 {
+		t.Errorf("%d of %d walks finished, %d cursors are open", finished, walks, len(w.sessions.cursors))
 	}
 }
 

@@ -25,31 +25,31 @@ type Worker struct {
 	EndBy func(error) End
 	// Ended, if not nil, is called when a client's session has ended.
 	Ended func(a About, why End, code wsproto.Code)
-	// CutOff, if not nil, is called when a limit or a timeout ends a session.
-	CutOff func(Cutoff)
+	// OnCutoff, if not nil, is called when a limit or a timeout ends a session.
+	OnCutoff func(Cutoff)
 
 	// Stale, if not nil, is called when a session starts on a route that a reload has retired, before the service sees it.
 	Stale func(Session)
 	// FindOwners returns the other routes whose logins and limits also apply to a session at the given route, because a
 	// backend might read its host or path as theirs. It is nil if the configuration has no such routes.
 	FindOwners func(Session, *Route) []*Route
-	// AnswerTimeout is how long a backend may take to respond to a WebSocket handshake.
-	AnswerTimeout time.Duration
+	// ResponseTimeout is how long a backend may take to respond to a WebSocket handshake.
+	ResponseTimeout time.Duration
 
-	clock         workerClock
-	conversations list
-	origins       origins
+	clock    workerClock
+	sessions list
+	origins  origins
 
 	// Handshakes records the latency of recent successful handshakes.
 	Handshakes latency.Recent
-	tallies    map[tallyKey]*Tally
+	counters   map[tallyKey]*Tally
 	// These maps hold state that few sessions have, which keeps each Entry small.
-	users   map[*Entry]string    // users has the names of the authenticated users.
-	targets map[*Entry]Target    // targets has the requested host and path, where they differ from the accept URI.
-	paused  map[*Entry]time.Time // paused has the time at which reading from a peer was paused.
-	full    map[*Entry]Transport // full has the connections whose send queue is above the high-water mark.
-	movers  map[*Entry]string    // movers has the token for asking each client to switch connections, or "" once the client was asked.
-	holding map[Pair]struct{}    // holding has the pairs that buffer messages of a client that has left.
+	users      map[*Entry]string    // users has the names of the authenticated users.
+	targets    map[*Entry]Target    // targets has the requested host and path, where they differ from the accept URI.
+	paused     map[*Entry]time.Time // paused has the time at which reading from a peer was paused.
+	full       map[*Entry]Transport // full has the connections whose send queue is above the high-water mark.
+	moveTokens map[*Entry]string    // moveTokens has the token for asking each client to switch connections, or "" once the client was asked.
+	holding    map[Pair]struct{}    // holding has the pairs that buffer messages of a client that has left.
 	// leaving counts the clients that have been asked to move and are still connected.
 	leaving int
 	// clients saves the remote addresses for Ended and RecordEnd, because a closed socket no longer reports its own.
@@ -68,23 +68,23 @@ type Worker struct {
 // DialTimeout is the default time limit for connecting to one address of a backend.
 const DialTimeout = 5 * time.Second
 
-// NewWorker returns the worker for l, the loop with that index. Backends get answerTimeout to respond to a WebSocket
+// NewWorker returns the worker for l, the loop with that index. Backends get responseTimeout to respond to a WebSocket
 // handshake.
-func NewWorker(l Loop, index int, answerTimeout time.Duration) *Worker {
+func NewWorker(l Loop, index int, responseTimeout time.Duration) *Worker {
 	w := &Worker{
 		Loop: l, Index: index, Reuse: reuse.Of(l), clock: workerClock{began: l.Now()},
-		AnswerTimeout: answerTimeout,
-		Rand:          rand.New(rand.NewPCG(rand.Uint64(), rand.Uint64())),
-		tallies:       make(map[tallyKey]*Tally),
-		users:         make(map[*Entry]string),
-		paused:        make(map[*Entry]time.Time), full: make(map[*Entry]Transport),
-		targets:  make(map[*Entry]Target),
-		movers:   make(map[*Entry]string),
-		holding:  make(map[Pair]struct{}),
-		clients:  make(map[*Entry]netip.AddrPort),
-		accesses: make(map[*Entry]Access),
-		endings:  endings{pending: make(map[*Entry]Ending)},
-		limits:   clientLimits{make(map[*Entry]clientlimit.Claim), make(map[*Entry]*clientlimit.Meter), make(map[*Entry][]*Route)},
+		ResponseTimeout: responseTimeout,
+		Rand:            rand.New(rand.NewPCG(rand.Uint64(), rand.Uint64())),
+		counters:        make(map[tallyKey]*Tally),
+		users:           make(map[*Entry]string),
+		paused:          make(map[*Entry]time.Time), full: make(map[*Entry]Transport),
+		targets:    make(map[*Entry]Target),
+		moveTokens: make(map[*Entry]string),
+		holding:    make(map[Pair]struct{}),
+		clients:    make(map[*Entry]netip.AddrPort),
+		accesses:   make(map[*Entry]Access),
+		endings:    endings{pending: make(map[*Entry]Ending)},
+		limits:     clientLimits{make(map[*Entry]clientlimit.Claim), make(map[*Entry]*clientlimit.Meter), make(map[*Entry][]*Route)},
 	}
 	w.Reuse.OnPanic(w.resetScratch)
 	w.Reuse.AddScratch(&w.Out)
@@ -129,7 +129,7 @@ func TicksOf(d time.Duration) uint32 { return uint32(d / (10 * time.Millisecond)
 func (w *Worker) Add(c Session, r *Route, by Carrier) {
 	e := c.entry()
 	e.Tally, e.id, e.began = w.Tally(r, by), NewID(), w.moment()
-	w.conversations.add(c)
+	w.sessions.add(c)
 	e.Tally.Opened++
 	r.state().sessions.AddOn(w.Index, 1)
 	if r.isRetired() && w.Stale != nil {
@@ -152,7 +152,7 @@ func (w *Worker) Remove(c Session) {
 	if e.index < 0 {
 		return
 	}
-	w.conversations.remove(e, &w.origins)
+	w.sessions.remove(e, &w.origins)
 	e.Route().state().sessions.AddOn(w.Index, -1)
 	e.ReleaseLimits()
 	delete(w.limits.owners, e)
@@ -160,16 +160,16 @@ func (w *Worker) Remove(c Session) {
 	delete(w.targets, e)
 	delete(w.accesses, e)
 	delete(w.clients, e)
-	if word, moves := w.movers[e]; moves {
-		delete(w.movers, e)
-		if word == asked {
+	if token, moves := w.moveTokens[e]; moves {
+		delete(w.moveTokens, e)
+		if token == askedToMove {
 			w.leaving--
 		}
 	}
 }
 
 // Count returns the number of sessions on the loop.
-func (w *Worker) Count() int { return w.conversations.n }
+func (w *Worker) Count() int { return w.sessions.n }
 
 // Unlisted returns an [Entry] that counts an HTTP request under the route r without registering a session, so drains and
 // reloads do not see the request.

@@ -8,8 +8,8 @@ import (
 // A Peer identifies the client of a [Transport], and records where that information came from. The zero value is a
 // client that has connected directly, without a certificate.
 type Peer struct {
-	NamedBy Source
-	Addr    netip.AddrPort // Addr is the address reported by NamedBy. It is zero for a direct client; use Transport.RemoteAddr.
+	Source  Source
+	Addr    netip.AddrPort // Addr is the address reported by Source. It is zero for a direct client; use Transport.RemoteAddr.
 	Via     Transport      // Via is the connection of the proxy or member that reported the address, or nil for a direct client.
 	Trusted bool           // The current request comes from a trusted proxy, or from an authenticated member.
 
@@ -20,7 +20,7 @@ type Peer struct {
 
 // IsUnvouchedRelay reports whether another member relays the client without proof of the client's address, as in a
 // cluster without a key. The client then has the address of that member.
-func (p Peer) IsUnvouchedRelay() bool { return p.NamedBy == Header && !p.Trusted }
+func (p Peer) IsUnvouchedRelay() bool { return p.Source == Header && !p.Trusted }
 
 // A Source says where the client address of a connection comes from.
 type Source uint8
@@ -37,7 +37,7 @@ const (
 // SenderOf returns the connection of the proxy or member that forwarded the current request. For a direct client it
 // returns t and false.
 func SenderOf(t Transport) (sender Transport, isForwarded bool) {
-	if p := t.Peer(); p.NamedBy == Header || p.NamedBy == Member {
+	if p := t.Peer(); p.Source == Header || p.Source == Member {
 		return p.Via, true
 	}
 	return t, false

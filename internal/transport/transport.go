@@ -21,9 +21,9 @@ type Transport interface {
 	Lend(p []byte)
 	// Pending is the number of bytes queued for the peer.
 	Pending() int
-	// Over reports whether the send queue has exceeded the high-water mark, and has not yet fallen to the low-water
+	// Congested reports whether the send queue has exceeded the high-water mark, and has not yet fallen to the low-water
 	// mark. Handler.Drained is called when it does.
-	Over() bool
+	Congested() bool
 	// SetHighWater sets the high-water mark in bytes. The low-water mark is half of it. Zero restores the engine's
 	// default.
 	SetHighWater(n int)

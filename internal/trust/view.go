@@ -73,10 +73,10 @@ func storeName(st *conf.Store) string {
 // implements [metrics.Source].
 func (st *Stores) Measure(e metrics.Emitter) {
 	st.measureObtained(e)
-	told, now := make(map[[2]string]bool), time.Now()
-	tell := func(store, alias string, from, until time.Time) {
-		if k := [2]string{store, alias}; !told[k] {
-			told[k] = true
+	emitted, now := make(map[[2]string]bool), time.Now()
+	emit := func(store, alias string, from, until time.Time) {
+		if k := [2]string{store, alias}; !emitted[k] {
+			emitted[k] = true
 			e.Value(metrics.CertificateExpiry, float64(until.Unix()), store, alias)
 			e.Value(metrics.CertificateLifetime, float64(until.Unix()-from.Unix()), store, alias)
 		}
@@ -88,12 +88,12 @@ func (st *Stores) Measure(e metrics.Emitter) {
 				alias = names[0]
 			}
 			v := st.Keys.Evaluate(c, now)
-			tell("keystore", alias, v.From, v.Until)
+			emit("keystore", alias, v.From, v.Until)
 		}
 	}
 	if s := st.Authorities.Load(); s != nil {
 		for _, c := range s.Trusted() {
-			tell("truststore", c.Subject.String(), c.NotBefore, c.NotAfter)
+			emit("truststore", c.Subject.String(), c.NotBefore, c.NotAfter)
 		}
 	}
 }

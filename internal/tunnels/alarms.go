@@ -163,7 +163,7 @@ func (v *View) alarmSubject(p *rendezvous, i int) string {
 func (v *View) impact(r *conf.Reversed) (_ api.Severity, effect string) {
 	for _, s := range r.Services {
 		switch {
-		case v.hasBackEnd(s):
+		case v.hasBackend(s):
 			effect = cmp.Or(effect, fmt.Sprintf("clients of service %s are sent to its other backends", s.Name))
 		case v.servedElsewhere(s):
 			effect = fmt.Sprintf("balancers send the clients of service %s to other members", s.Name)
@@ -189,7 +189,7 @@ func (t *Tunnels) servedElsewhere(s *conf.Service) bool {
 
 // innerTroubles returns an alarm for refused names or an unreachable rendezvous, and one for unreachable members.
 func (v *View) innerTroubles(p *rendezvous) (list []api.Trouble) {
-	place := p.conf.Place.String()
+	uri := p.conf.Place.String()
 	var refused []string
 	var unreached *diagnosis
 	var at conf.Pos
@@ -207,11 +207,11 @@ func (v *View) innerTroubles(p *rendezvous) (list []api.Trouble) {
 	}
 	refused = slices.Compact(refused)
 	if len(refused) > 0 {
-		t := trouble("tunnel_name_refused", severity[api.TunnelRefused], place, fmt.Sprintf("a name is refused at %s: %s", place, joinFirst(refused, " | ")), refusedRemedy(at))
+		t := trouble("tunnel_name_refused", severity[api.TunnelRefused], uri, fmt.Sprintf("a name is refused at %s: %s", uri, joinFirst(refused, " | ")), refusedRemedy(at))
 		t.Since = p.unboundSince
 		list = append(list, t)
 	} else if unreached != nil {
-		t := trouble("tunnel_place_unreached", severity[api.TunnelMissing], place, fmt.Sprintf("the tunnel endpoint %s is unreachable: %s", place, unreached.reason), unreached.remedy)
+		t := trouble("tunnel_place_unreached", severity[api.TunnelMissing], uri, fmt.Sprintf("the tunnel endpoint %s is unreachable: %s", uri, unreached.reason), unreached.remedy)
 		t.Since = p.unboundSince
 		list = append(list, t)
 	}

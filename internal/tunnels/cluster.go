@@ -54,10 +54,10 @@ func (t *Tunnels) advertisable() (list []bool) {
 // Offer returns the rendezvous URIs for this member's advert.
 func (t *Tunnels) Offer() (list []balance.Meeting) {
 	for _, o := range t.outers[:min(len(t.outers), balance.MaxTargets)] {
-		place := t.Members.Direct(o.conf.Place)
-		m := balance.Meeting{Place: place.String()}
-		if place.Host = t.ownHost(o.conf); place.Host != "" {
-			m.Own = place.String()
+		uri := t.Members.Direct(o.conf.Place)
+		m := balance.Meeting{Place: uri.String()}
+		if uri.Host = t.ownHost(o.conf); uri.Host != "" {
+			m.Own = uri.String()
 		}
 		list = append(list, m)
 	}

@@ -17,7 +17,7 @@ import (
 type inner struct {
 	*reverse.Inner // nil before Run
 	conf           *conf.Meeting
-	dialer         *dial.Meeting
+	dialer         *dial.Rendezvous
 	inlets         []*accept.Inlet        // one for each name, in the order of conf.Names
 	current        *atomic.Pointer[inner] // the running generation's inner; tunnels outlive a generation
 	started        bool                   // an earlier generation has already started the tunnels
@@ -38,7 +38,7 @@ func (in *inner) run(t *Tunnels, e *engine.Engine, self reverse.Gateway) {
 	o := reverse.InnerOptions{
 		Self: self, URI: m.Place.String(), Host: m.Place.Authority(), Target: m.Place.Path, Secure: m.Place.Secure(),
 		FollowMembers: m.Roams, MaxBackoff: m.Retry, IdleConns: m.Spare, Inactivity: m.Inactivity, Log: t.Log,
-		Resolve: func(address string) (at []netip.AddrPort, pending bool) { return current.Load().dialer.Doors(address) },
+		Resolve: func(address string) (at []netip.AddrPort, pending bool) { return current.Load().dialer.Addrs(address) },
 		Dial: func(l *engine.Loop, d reverse.Endpoint, open func(session.Transport) session.Handler) {
 			current.Load().dialer.Dial(l, d.Host, d.Address, d.At, open)
 		},
@@ -62,10 +62,10 @@ func (t *Tunnels) Drain(draining bool) {
 	}
 }
 
-// Inside reports whether this is an inner gateway.
-func (t *Tunnels) Inside() bool { return len(t.inners) > 0 }
+// IsInner reports whether this is an inner gateway.
+func (t *Tunnels) IsInner() bool { return len(t.inners) > 0 }
 
-// Relieved reports whether this is an inner gateway, and other inner gateways serve all of its names.
-func (t *Tunnels) Relieved() bool {
-	return t.Inside() && !slices.ContainsFunc(t.inners, func(in *inner) bool { return !in.IsRedundant() })
+// IsRedundant reports whether this is an inner gateway, and other inner gateways serve all of its names.
+func (t *Tunnels) IsRedundant() bool {
+	return t.IsInner() && !slices.ContainsFunc(t.inners, func(in *inner) bool { return !in.IsRedundant() })
 }

@@ -66,8 +66,8 @@ func (o *outer) run(t *Tunnels, e *engine.Engine, self reverse.Gateway) {
 	})
 }
 
-// MeetingOf returns the handler for the connections of a rendezvous service, or nil for any other service.
-func (t *Tunnels) MeetingOf(s *conf.Service) front.TunnelAcceptor {
+// AcceptorOf returns the handler for the connections of a rendezvous service, or nil for any other service.
+func (t *Tunnels) AcceptorOf(s *conf.Service) front.TunnelAcceptor {
 	for _, o := range t.outers {
 		if o.conf.Service == s {
 			return o
@@ -79,8 +79,8 @@ func (t *Tunnels) MeetingOf(s *conf.Service) front.TunnelAcceptor {
 // Subprotocol implements [front.TunnelAcceptor].
 func (o *outer) Subprotocol() string { return reverse.Subprotocol }
 
-// Meet implements [front.TunnelAcceptor].
-func (o *outer) Meet(t session.Transport) session.Handler {
+// AcceptTunnel implements [front.TunnelAcceptor].
+func (o *outer) AcceptTunnel(t session.Transport) session.Handler {
 	socket, ok := accept.SocketOf(t).(reverse.Socket)
 	if !ok {
 		return nil

@@ -53,7 +53,7 @@ func New(o Options) (*Tunnels, error) {
 			t.addOuter(m)
 			continue
 		}
-		dialer, err := o.Dial.Meeting(m)
+		dialer, err := o.Dial.Rendezvous(m)
 		if err != nil {
 			return nil, fmt.Errorf("%s: tunnel endpoint %s: %w", m.Pos, m.Place, err)
 		}

@@ -128,9 +128,9 @@ func (p *rendezvous) update(now time.Time, s *reverse.Status) {
 		}
 		return
 	}
-	wanted := slices.ContainsFunc(s.Names, func(n reverse.NameStatus) bool { return !n.Closed })
+	acceptsClients := slices.ContainsFunc(s.Names, func(n reverse.NameStatus) bool { return !n.Closed })
 	switch {
-	case slices.ContainsFunc(s.Names, isBound), !wanted && s.Err == nil:
+	case slices.ContainsFunc(s.Names, isBound), !acceptsClients && s.Err == nil:
 		p.unboundSince, p.rejected = time.Time{}, ""
 		return
 	case s.Rejected != "":
@@ -172,11 +172,11 @@ func (v *View) Tunnels() (list []api.Tunnel) {
 }
 
 func (p *rendezvous) tunnels(member string, now time.Time) (list []api.Tunnel) {
-	place := p.conf.Place.String()
+	uri := p.conf.Place.String()
 	for i, r := range p.conf.Names {
 		n, d := &p.status.Names[i], p.diagnose(i)
 		t := api.Tunnel{
-			Member: member, End: p.end(), Place: place, Name: n.Name, Config: report.Place(r.Pos), State: d.state, Reason: d.reason, Remedy: d.remedy,
+			Member: member, End: p.end(), Place: uri, Name: n.Name, Config: report.Place(r.Pos), State: d.state, Reason: d.reason, Remedy: d.remedy,
 			Clients: n.Clients, Waiting: n.Waiting, Longest: n.LongestWait.Seconds(), Served: n.Served, TimedOut: n.TimedOut, TurnedAway: n.TurnedAway,
 		}
 		for _, s := range r.Services {
@@ -199,7 +199,7 @@ func (p *rendezvous) tunnels(member string, now time.Time) (list []api.Tunnel) {
 			}
 			continue
 		}
-		list = append(list, api.Tunnel{Member: member, End: api.Outer, Place: place, Name: sanitizeName(r.Name), State: api.TunnelRefused, Reason: peer.Reason, Peers: []api.TunnelPeer{peer}})
+		list = append(list, api.Tunnel{Member: member, End: api.Outer, Place: uri, Name: sanitizeName(r.Name), State: api.TunnelRefused, Reason: peer.Reason, Peers: []api.TunnelPeer{peer}})
 	}
 	return list
 }
@@ -293,7 +293,7 @@ func (v *View) unadvertised(now time.Time) map[string]*conf.Service {
 		for i, r := range p.conf.Names {
 			for _, s := range r.Services {
 				for _, u := range s.Balances {
-					if p.isOuter() && (!v.hasBackEnd(s) || now.Sub(p.lastMissing[i]) < advertiseDelay) {
+					if p.isOuter() && (!v.hasBackend(s) || now.Sub(p.lastMissing[i]) < advertiseDelay) {
 						lacking[u.String()] = cmp.Or(lacking[u.String()], s)
 					}
 				}
@@ -303,8 +303,8 @@ func (v *View) unadvertised(now time.Time) map[string]*conf.Service {
 	return lacking
 }
 
-// hasBackEnd reports whether a service has a connect with a tunnel, or one that needs none.
-func (v *View) hasBackEnd(s *conf.Service) bool {
+// hasBackend reports whether a service has a connect with a tunnel, or one that needs none.
+func (v *View) hasBackend(s *conf.Service) bool {
 	return slices.ContainsFunc(s.Connects, func(u conf.URI) bool { return v.isReachable(s, u) })
 }
 

@@ -82,7 +82,7 @@ func (l *Lease) policy() Policy {
 	switch policy := l.pool.o.Policy; {
 	case policy == Hash && l.newSession:
 		return LeastConnections
-	case policy == RoundRobin && l.needsOwnRound():
+	case policy == RoundRobin && l.needsLongLivedRoundRobin():
 		return longLivedRoundRobin
 	default:
 		return policy
@@ -99,8 +99,8 @@ func (l *Lease) takeSlot() error {
 			return l.takeBoundSlot()
 		}
 	}
-	if e := a.keptEndpoint(); e != nil {
-		return a.takeKeptSlot(e)
+	if e := a.firstPick(); e != nil {
+		return a.takeFirstPickSlot(e)
 	}
 	p, policy := l.pool, l.policy()
 	for {
@@ -145,7 +145,7 @@ func (l *Lease) takeBoundSlot() error {
 	switch e := l.retry.bound; {
 	case l.Err() != nil:
 		return l.Err()
-	case !l.Admission().reservePlace(e):
+	case !l.Admission().reserveConnect(e):
 		return ErrBusy
 	default:
 		l.takeSlotAt(e)

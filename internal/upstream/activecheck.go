@@ -37,16 +37,16 @@ func (f *checkFailure) hasConnected() bool {
 // recordCheck stores the result of an active health check of e, and logs when e starts or stops failing.
 func (p *Pool) recordCheck(e *Endpoint, err error) {
 	before := e.failure.Load()
-	about := []any{"backend", e.Backend.Stats.Figures().URI, "addr", unixsock.Format(e.Addr)}
+	attrs := []any{"backend", e.Backend.Stats.Summary().URI, "addr", unixsock.Format(e.Addr)}
 	switch {
 	case err != nil && before != nil:
 		e.failure.Store(&checkFailure{err, before.since})
 	case err != nil:
 		e.failure.Store(&checkFailure{err, time.Now()})
-		p.log.Warn("health check failed", append(about, "reason", outage.Reason(err))...)
+		p.log.Warn("health check failed", append(attrs, "reason", outage.Reason(err))...)
 	case before != nil:
 		e.failure.Store(nil)
-		p.log.Info("health check passed", append(about, "after", outage.Lasted(before.since))...)
+		p.log.Info("health check passed", append(attrs, "after", outage.FormatElapsed(before.since))...)
 	}
 	if e.untested.Swap(false) {
 		e.rerank()
@@ -85,10 +85,10 @@ func (b *Backend) failedCheck() (failure *checkFailure) {
 // Up reports whether the backend passes its active check, if it has one, and has not failed since it last worked.
 func (b *Backend) Up() bool { return b.Stats.Up() && b.failedCheck() == nil }
 
-// Figures returns a copy of the backend's connection and probe statistics. Its Up field also reflects the active health
+// Summary returns a copy of the backend's connection and probe statistics. Its Up field also reflects the active health
 // check.
-func (b *Backend) Figures() outage.Figures {
-	f := b.Stats.Figures()
+func (b *Backend) Summary() outage.Summary {
+	f := b.Stats.Summary()
 	f.Up = b.Up()
 	return f
 }

@@ -52,7 +52,7 @@ func TestBackendIsDownForAsLongAsItsCheckFails(t *testing.T) {
 			client := func() {
 				if c.status != 0 {
 					r.serve(t, Request{}).Release()
-					b.Answered(c.status, 0)
+					b.RecordResponse(c.status, 0)
 				}
 			}
 			r.off[0].Store(true)
@@ -60,13 +60,13 @@ func TestBackendIsDownForAsLongAsItsCheckFails(t *testing.T) {
 			r.seconds(3, client)
 			r.seconds(200, func() {
 				client()
-				if h := b.Health(); h.Condition != outage.Down || h.Clients != c.want || b.Up() || b.Figures().Up || r.Healthy() {
+				if h := b.Health(); h.Condition != outage.Down || h.Clients != c.want || b.Up() || b.Summary().Up || r.Healthy() {
 					t.Fatalf("%s: %+v, up: %v, in rotation: %v", c.name, h, b.Up(), r.Healthy())
 				}
 			})
 			r.off[0].Store(false)
 			r.seconds(16, idle)
-			if h := b.Health(); h.Condition == outage.Down || !b.Figures().Up || !r.Healthy() {
+			if h := b.Health(); h.Condition == outage.Down || !b.Summary().Up || !r.Healthy() {
 				t.Errorf("%s, afterwards: %+v, up: %v, in rotation: %v", c.name, h, b.Up(), r.Healthy())
 			}
 		})

@@ -36,7 +36,7 @@ func TestBackEndAtOneOfItsAddresses(t *testing.T) {
 			l.Release()
 			time.Sleep(time.Second)
 		}
-		if f := b.Figures(); !f.Up || f.Probes[0] > 0 || failed != 1 {
+		if f := b.Summary(); !f.Up || f.Probes[0] > 0 || failed != 1 {
 			t.Errorf("%d clients were refused; %+v", failed, f)
 		}
 	})

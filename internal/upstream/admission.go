@@ -27,12 +27,12 @@ type admissionState struct {
 	deadline time.Time // when waiting for a backend times out; set by the first wait, and not extended by later ones
 	waiter   *waiter   // non-nil while the client is in the wait queue
 
-	pacedSince time.Time     // when the client first met a full listen queue; zero if it has not
-	place      *pacing.Pacer // the connect limiter at which the next dial has a reservation, or nil
-	placedAt   time.Time
-	chosen     *Endpoint     // the endpoint for which a throttled client is counted as waiting, or nil
-	awaits     *pacing.Pacer // the connect limiter for which the client waits, if only one endpoint will do
-	heldBy     *Endpoint     // the endpoint at whose handshake limit a sticky client waits, or nil
+	pacedSince   time.Time     // when the client first met a full listen queue; zero if it has not
+	reservation  *pacing.Pacer // the connect limiter at which the next dial has a reservation, or nil
+	reservedAt   time.Time
+	chosen       *Endpoint     // the endpoint for which a throttled client is counted as waiting, or nil
+	awaitedPacer *pacing.Pacer // the connect limiter for which the client waits, if only one endpoint will do
+	throttledAt  *Endpoint     // the endpoint at whose handshake limit a sticky client waits, or nil
 
 	requestState
 }

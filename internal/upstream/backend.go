@@ -18,7 +18,7 @@ import (
 )
 
 // Stats counts the connections and failures of a backend, and logs its outages.
-type Stats = outage.BackEnd
+type Stats = outage.Stats
 
 // A ProbeFunc is a health check. It returns nil if the server at addr would serve a client, and may block until ctx is
 // done.
@@ -104,7 +104,7 @@ func (b *Backend) Check(ctx context.Context, timeout time.Duration) (failures ma
 	failures, err = make(map[netip.AddrPort]error), outage.ErrUnknownName
 	for i, e := range slices.Backward(endpoints) {
 		switch result := results[i]; {
-		case e.Drained(), errors.Is(result, ErrNoResponse), ctx.Err() != nil, outage.Exhausted(result), e.isCrowdedOut(result, began):
+		case e.Drained(), errors.Is(result, ErrNoResponse), ctx.Err() != nil, outage.Exhausted(result), e.timedOutUnderLoad(result, began):
 		case result == nil:
 			e.stats.Probed(nil)
 		default:
@@ -143,7 +143,7 @@ func (b *Backend) recheck(ctx context.Context, endpoints []*Endpoint, isUp func(
 		select {
 		case failure = <-results:
 			if failure == nil {
-				b.Works() // the failure of another address may have been counted meanwhile
+				b.RecordSuccess() // the failure of another address may have been counted meanwhile
 				return nil
 			}
 		case <-ctx.Done():

@@ -35,15 +35,15 @@ type history struct {
 	mu              sync.Mutex           // guards the fields below
 	window          outage.HealthHistory // the last minute's samples of the counters, from which the condition is derived
 	lastUsed        time.Time            // when a client or a probe was last seen; zero before the first evaluation
-	excusedUntil    time.Time
+	suppressedUntil time.Time
 	resolved        bool // the backend's host name has resolved at least once
 	unresolvedSince time.Time
 	health          Health
 
-	// These fields track changes in a backend's DNS addresses, and are unused for an endpoint. See followAddresses.
-	listed        []*Endpoint
-	lastDeparture time.Time
-	superseded    bool
+	// These fields track changes in a backend's DNS addresses, and are unused for an endpoint. See trackAddresses.
+	listed             []*Endpoint
+	lastAddressRemoval time.Time
+	superseded         bool
 }
 
 // idleInterval is how long a backend may go without a client before it is probed; see probesWhenIdle. Its failure
@@ -62,18 +62,18 @@ func (h *history) current() Health {
 	return h.health
 }
 
-// Excuse suppresses the backend's alarm until the given time, by ignoring its failures. It is for failures whose cause
+// SuppressAlarmUntil suppresses the backend's alarm until the given time, by ignoring its failures. It is for failures whose cause
 // lies elsewhere, such as a missing reverse tunnel that has its own alarm.
-func (b *Backend) Excuse(until time.Time) {
+func (b *Backend) SuppressAlarmUntil(until time.Time) {
 	b.history.mu.Lock()
 	defer b.history.mu.Unlock()
-	b.history.excusedUntil = until
+	b.history.suppressedUntil = until
 }
 
 // Evaluate updates the [Health] of the backend and of its addresses from their statistics, and requests a probe where those
 // are inconclusive. Call it about once a second.
 func (b *Backend) Evaluate(now time.Time) {
-	var s share
+	var s backendEndpoints
 	if b.pool != nil {
 		s = b.pool.current().of(b)
 	}
@@ -88,7 +88,7 @@ func (b *Backend) Evaluate(now time.Time) {
 			b.pool.health.request(why, e)
 		}
 	}
-	b.history.followAddresses(now, current, len(s.retired) > 0)
+	b.history.trackAddresses(now, current, len(s.retired) > 0)
 	if why := b.history.evaluate(now, b, hasAddress, b.Stats, b.failedCheck()); why != noRequest {
 		b.pool.health.request(why, current...)
 	}
@@ -102,17 +102,17 @@ func (h *history) confirmFailure(now time.Time) {
 	h.window.AddProbe(now, false)
 }
 
-// followAddresses sets h.superseded if an address of the backend has recently left the DNS and all current ones are
+// trackAddresses sets h.superseded if an address of the backend has recently left the DNS and all current ones are
 // healthy. The backend's recent failures are then attributed to the former address.
-func (h *history) followAddresses(now time.Time, current []*Endpoint, hasRetired bool) {
-	allWell := len(current) > 0 && !slices.ContainsFunc(current, func(e *Endpoint) bool { return e.Health().Condition != "" })
+func (h *history) trackAddresses(now time.Time, current []*Endpoint, hasRetired bool) {
+	allHealthy := len(current) > 0 && !slices.ContainsFunc(current, func(e *Endpoint) bool { return e.Health().Condition != "" })
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	hasLostAddress := !slices.Equal(h.listed, current) && !SetOf(current).hasAll(h.listed)
 	if hasRetired || hasLostAddress {
-		h.lastDeparture = now
+		h.lastAddressRemoval = now
 	}
-	h.listed, h.superseded = current, allWell && now.Sub(h.lastDeparture) <= trafficWindow
+	h.listed, h.superseded = current, allHealthy && now.Sub(h.lastAddressRemoval) <= trafficWindow
 }
 
 // evaluate updates the history of b or of one of its addresses. It returns the kind of probe that is needed to confirm the
@@ -120,16 +120,16 @@ func (h *history) followAddresses(now time.Time, current []*Endpoint, hasRetired
 func (h *history) evaluate(now time.Time, b *Backend, hasAddress bool, counts *Stats, failure *checkFailure) probeRequest {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	stats, totals := counts.Figures(), counts.Totals(b.HTTP)
+	stats, totals := counts.Summary(), counts.Totals(b.HTTP)
 	if failure != nil && !now.After(failure.since) { // the check failed after the caller read the clock
 		now = failure.since.Add(1)
 	}
-	if now.Before(h.excusedUntil) {
+	if now.Before(h.suppressedUntil) {
 		h.window, h.health, h.lastUsed = outage.HealthHistory{}, Health{}, cmp.Or(h.lastUsed, now)
-		h.window.Look(now, totals)
+		h.window.Update(now, totals)
 		return noRequest
 	}
-	isFirst, used := h.lastUsed.IsZero(), h.window.Look(now, totals)
+	isFirst, used := h.lastUsed.IsZero(), h.window.Update(now, totals)
 	if isFirst && !stats.Up && failure == nil { // the failure dates from before a binary upgrade
 		h.window.Add(outage.Sample{At: now, Failed: 1})
 	}
@@ -139,7 +139,7 @@ func (h *history) evaluate(now time.Time, b *Backend, hasAddress bool, counts *S
 	h.resolved = h.resolved || hasAddress
 	h.health = h.summarize(now, stats.Error, b.HTTP)
 	if failure != nil {
-		h.health = h.describe(failure, b.HTTP)
+		h.health = h.healthFromCheck(failure, b.HTTP)
 	}
 	if !b.canVerify() {
 		return noRequest
@@ -147,11 +147,11 @@ func (h *history) evaluate(now time.Time, b *Backend, hasAddress bool, counts *S
 	checker, reproducible := &b.pool.health, stats.Reproducible // a probe would get the last error too
 	isOwnLimit := stats.Error == outage.ErrNoneFree.Error()
 	switch {
-	case h.window.Fails() && reproducible, // one failure may be transient, and the next client may be hours away
+	case h.window.IsFailing() && reproducible, // one failure may be transient, and the next client may be hours away
 		stats.ErrorAt.After(h.lastUsed) && !isOwnLimit, // the backend has closed connections, and no client has tried it since
 		checker.probesWhenIdle() && now.Sub(h.lastUsed) >= idleInterval:
 		return checkHealth
-	case b.HTTP && h.window.Late(): // a probe can tell a slow server from long polls
+	case b.HTTP && h.window.IsSlow(): // a probe can tell a slow server from long polls
 		return checkLatency
 	}
 	return noRequest
@@ -162,7 +162,7 @@ func (h *history) summarize(now time.Time, lastError string, isHTTP bool) Health
 		h.unresolvedSince = cmp.Or(h.unresolvedSince, now)
 		return Health{Condition: outage.Down, Since: h.unresolvedSince, Reason: outage.ErrUnknownName.Error()}
 	}
-	condition, since := h.window.Judge(now, isHTTP)
+	condition, since := h.window.Evaluate(now, isHTTP)
 	if h.superseded && condition != outage.Down { // Down needs no reset, since the first success clears it
 		condition, since = "", time.Time{}
 	}
@@ -176,9 +176,9 @@ func (h *history) summarize(now time.Time, lastError string, isHTTP bool) Health
 	return health
 }
 
-// describe returns the health of a backend that fails its active health check. Such a backend counts as down, even if
+// healthFromCheck returns the health of a backend that fails its active health check. Such a backend counts as down, even if
 // it still serves clients.
-func (h *history) describe(f *checkFailure, isHTTP bool) Health {
+func (h *history) healthFromCheck(f *checkFailure, isHTTP bool) Health {
 	health := Health{Condition: outage.Down, Since: f.since, Reason: outage.Reason(f.err)}
 	switch last := h.window.Latest(f.since); {
 	case !f.hasConnected(), last.Failed > last.Worked:
@@ -205,9 +205,9 @@ func (b *Backend) recordProbe(e *Endpoint, err error, why probeRequest, elapsed 
 		if err != nil {
 			return
 		}
-		isVisibleToProbes := e.isDown() && stats.Figures().Reproducible
+		isVisibleToProbes := e.isDown() && stats.Summary().Reproducible
 		if why == checkHealth || e.failure.Load() != nil || isVisibleToProbes {
-			stats.Works()
+			stats.RecordSuccess()
 		}
 	}
 	record(e.stats)

@@ -169,11 +169,11 @@ func (c *Cookie) coversPath(path []byte) bool {
 	return own == "" || hasPrefix && (len(rest) == 0 || rest[0] == '/' || own[len(own)-1] == '/')
 }
 
-// canAge reports whether a valid cookie may ever need a refresh, because it has a TTL or keys are being rotated.
-func (c *Cookie) canAge() bool { return c.o.TTL > 0 || len(c.ciphers) > 1 }
+// mayNeedRefresh reports whether a valid cookie may ever need a refresh, because it has a TTL or keys are being rotated.
+func (c *Cookie) mayNeedRefresh() bool { return c.o.TTL > 0 || len(c.ciphers) > 1 }
 
-// isDue reports whether the cookie v should be refreshed, because it uses an old key or half its TTL has passed.
-func (c *Cookie) isDue(v cookieValue) bool {
+// mayDialAt reports whether the cookie v should be refreshed, because it uses an old key or half its TTL has passed.
+func (c *Cookie) needsRefresh(v cookieValue) bool {
 	return v.hasOldKey || c.o.TTL > 0 && time.Since(time.Unix(int64(v.issued), 0)) > c.o.TTL/2
 }
 
@@ -230,7 +230,7 @@ func (p *Pool) CookieRequestOf(c *session.Request) CookieRequest {
 	cookie := p.o.Cookie
 	return CookieRequest{
 		OverTLS:       c.Secure,
-		IsDue:         cookie.canAge() && cookie.isDue(p.cookieOf(c)),
+		IsDue:         cookie.mayNeedRefresh() && cookie.needsRefresh(p.cookieOf(c)),
 		IsOutsidePath: !cookie.coversPath(c.Path),
 	}
 }
@@ -250,8 +250,8 @@ func (l *Lease) IssueCookie(r CookieRequest) []byte {
 func (l *Lease) hasCookie() bool { return l.pin != 0 && l.pool.o.Cookie != nil }
 
 // searchPinned looks in r for the endpoint that the cookie of l names, and reports whether the client stays there.
-func (p *Pool) searchPinned(r *resolution, l *Lease) (c choice, stays bool) {
-	c = choice{pool: p, from: r, lease: *l, policy: Hash}
+func (p *Pool) searchPinned(r *resolution, l *Lease) (c picker, stays bool) {
+	c = picker{pool: p, from: r, lease: *l, policy: Hash}
 	c.search()
 	return c, c.best.isPinned()
 }

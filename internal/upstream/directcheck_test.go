@@ -77,7 +77,7 @@ func TestRelayedClientsAreCountedAfterTheRelayHasEnded(t *testing.T) {
 		e, l := r.wantPath(t, "a"), r.NewLease(Request{})
 		l.AcquireAt(e)
 		r.setCutOff(false)
-		for range 2 * retiredMemory / time.Second {
+		for range 2 * retiredRouteTTL / time.Second {
 			time.Sleep(time.Second)
 			r.RelayStatus()
 		}

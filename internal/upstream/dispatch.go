@@ -27,26 +27,26 @@ const (
 func (q *waitQueue) dispatch() {
 	if q.length.Load() > 0 {
 		q.mu.Lock()
-		q.serveAndUnlock(serving{})
+		q.serveAndUnlock(dispatchScope{})
 	}
 }
 
 func (q *waitQueue) onTimer() {
 	q.mu.Lock()
-	q.serveAndUnlock(serving{isTimer: true})
+	q.serveAndUnlock(dispatchScope{isTimer: true})
 }
 
-// A serving selects the waiters that serveAndUnlock tries to serve. The zero value selects all.
-type serving struct {
-	first   *waiter       // if set, only this waiter and those behind it in its lane are tried
-	isAlone bool          // only the waiter in the field first is tried, and none behind it
-	room    *pacing.Pacer // if set, only waiters that can use this pacer are tried, until its window is full
-	isTimer bool          // also try the oldest clients at a handshake limit, which a long wait lets them bypass
+// A dispatchScope selects the waiters that serveAndUnlock tries to serve. The zero value selects all.
+type dispatchScope struct {
+	first     *waiter       // if set, only this waiter and those behind it in its lane are tried
+	isAlone   bool          // only the waiter in the field first is tried, and none behind it
+	onlyPacer *pacing.Pacer // if set, only waiters that can use this pacer are tried, until its window is full
+	isTimer   bool          // also try the oldest clients at a handshake limit, which a long wait lets them bypass
 }
 
 // cursor returns an iterator over the waiters of n that s selects. It runs oldest first, or newest first if the wait is
 // long and clients are timing out. The caller must hold q.mu.
-func (q *waitQueue) cursor(n *lane, s serving) cursor {
+func (q *waitQueue) cursor(n *lane, s dispatchScope) cursor {
 	switch {
 	case n.first() == nil, s.first != nil && s.first.lane != n:
 		return cursor{}
@@ -62,7 +62,7 @@ func (q *waitQueue) cursor(n *lane, s serving) cursor {
 
 // serveAndUnlock tries to assign endpoints to the waiters that s selects, and fails all whose deadline has passed. It then
 // unlocks mu and notifies those whose wait has ended.
-func (q *waitQueue) serveAndUnlock(s serving) {
+func (q *waitQueue) serveAndUnlock(s dispatchScope) {
 	if q.isHeld.Load() {
 		q.mu.Unlock()
 		return
@@ -73,7 +73,7 @@ func (q *waitQueue) serveAndUnlock(s serving) {
 		cursors[i] = q.cursor(&q.lanes[i], s)
 	}
 	for i, misses := q.turn, 0; misses < numLanes; i = (i + 1) % numLanes {
-		if w := q.serveNext(&cursors[i], s.room); w != nil {
+		if w := q.serveNext(&cursors[i], s.onlyPacer); w != nil {
 			served, q.turn, misses = append(served, w), (i+1)%numLanes, 0
 		} else {
 			cursors[i], misses = cursor{}, misses+1
@@ -109,24 +109,24 @@ func (q *waitQueue) serveAndUnlock(s serving) {
 func (q *waitQueue) serveNext(c *cursor, room *pacing.Pacer) *waiter {
 	var full []*Endpoint // endpoints found at their handshake limit, whose other sticky clients are skipped
 	for w := c.next(); w != nil && q.connecting < initialWindow+q.growth; w = c.next() {
-		awaits := w.lease.retry.awaits
+		awaits := w.lease.retry.awaitedPacer
 		awaitsOtherWindow := room != nil && awaits != nil && awaits != room
-		if awaitsOtherWindow || slices.Contains(full, w.lease.retry.heldBy) {
+		if awaitsOtherWindow || slices.Contains(full, w.lease.retry.throttledAt) {
 			continue
 		}
 		if room != nil && room.IsFull() {
 			break
 		}
-		if w.lease.Admission().isPaced() && !w.isDue(time.Now()) {
+		if w.lease.Admission().isPaced() && !w.mayDialAt(time.Now()) {
 			continue
 		}
 		w.lease.followReload()
-		w.lease.retry.awaits, w.lease.retry.heldBy = nil, nil
+		w.lease.retry.awaitedPacer, w.lease.retry.throttledAt = nil, nil
 		w.err = w.lease.takeSlot()
 		w.recount()
 		switch lane := q.laneOf(&w.lease); {
 		case !errors.Is(w.err, ErrBusy):
-			if w.err == nil && w.lease.retry.place == nil && !w.lease.Admission().isHeldBack() { // otherwise the endpoint's pacer limits this dial
+			if w.err == nil && w.lease.retry.reservation == nil && !w.lease.Admission().isHeldBack() { // otherwise the endpoint's pacer limits this dial
 				w.lease.dequeued = true
 				q.connecting++
 			}
@@ -137,8 +137,8 @@ func (q *waitQueue) serveNext(c *cursor, room *pacing.Pacer) *waiter {
 			lane.insert(w)
 		case !q.mayServeOthers(w) && !q.mayServeOtherKind(w):
 			return nil
-		case w.lease.retry.heldBy != nil:
-			full = append(full, w.lease.retry.heldBy)
+		case w.lease.retry.throttledAt != nil:
+			full = append(full, w.lease.retry.throttledAt)
 		}
 	}
 	return nil
@@ -155,7 +155,7 @@ func (q *waitQueue) mayServeOthers(blocked *waiter) bool {
 	case blocked.lease.retry.isOnHold:
 		return false
 	}
-	if !p.hasStickyClients() && len(blocked.lease.retry.skipped.list) == 0 && blocked.lease.retry.bound == nil && blocked.lease.retry.awaits == nil {
+	if !p.hasStickyClients() && len(blocked.lease.retry.skipped.list) == 0 && blocked.lease.retry.bound == nil && blocked.lease.retry.awaitedPacer == nil {
 		return false
 	}
 	lastResort := blocked.lease.Admission().waitsForLastResort() && !p.Healthy()
@@ -186,10 +186,10 @@ func (q *waitQueue) armTimer() {
 	switch {
 	case q.timer == nil:
 		q.timer = time.AfterFunc(delay, q.onTimer)
-	case now.Before(q.due) && q.due.Before(due): // never postpone a pending timer
+	case now.Before(q.timerAt) && q.timerAt.Before(due): // never postpone a pending timer
 		return
 	default:
 		q.timer.Reset(delay)
 	}
-	q.due = due
+	q.timerAt = due
 }

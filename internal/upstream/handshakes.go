@@ -99,8 +99,8 @@ func (a Admission) cancelHandshake() bool {
 // endHandshake stops counting the client as an unanswered handshake, and lets a queued client start its own.
 func (a Admission) endHandshake() {
 	l := a.lease
-	hadPlace := a.cancelHandshake()
-	if !hadPlace {
+	wasCounted := a.cancelHandshake()
+	if !wasCounted {
 		return
 	}
 	if l.pool.o.Handshakes > 0 || l.endpoint.pacer.Handshakes.MayThrottle() {
@@ -118,7 +118,7 @@ const lingerSlotsDivisor = 2
 func (a Admission) Abandon() (lingers bool) {
 	l := a.lease
 	if l.pool.Waiting() > 0 {
-		l.pool.queue.noteDeparture()
+		l.pool.queue.noteClientTimeout()
 	}
 	h := a.handshake()
 	if h == nil {
@@ -126,9 +126,9 @@ func (a Admission) Abandon() (lingers bool) {
 	}
 	a.endAttempt(abandoned)
 	maximum := l.pool.o.Maximum // save scarce slots for clients that are still connected
-	hasSpareSlots := maximum == 0 || lingerSlotsDivisor*l.endpoint.Leases() <= maximum
+	hasFreeSlots := maximum == 0 || lingerSlotsDivisor*l.endpoint.Leases() <= maximum
 	lingers = h.Abandon()
-	return lingers && hasSpareSlots
+	return lingers && hasFreeSlots
 }
 
 // awaitsResponse reports whether the backend is still likely to respond to the client's handshake.

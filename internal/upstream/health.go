@@ -164,13 +164,13 @@ func (h *healthChecker) run() {
 		case <-h.wakeup:
 		case <-time.After(sleep):
 		}
-		h.gatherEvents()
+		h.batchWakeups()
 	}
 }
 
-// gatherEvents sleeps briefly in a large pool, to batch wake-ups. Otherwise each finished probe would cause a scan of all
+// batchWakeups sleeps briefly in a large pool, to batch wake-ups. Otherwise each finished probe would cause a scan of all
 // endpoints, which takes quadratic time.
-func (h *healthChecker) gatherEvents() {
+func (h *healthChecker) batchWakeups() {
 	const perEndpoint = 20 * time.Microsecond // far longer than scanning one endpoint takes, so that scans use little CPU
 	if n := len(h.pool().resolved.Load().candidates); n >= minIndexed {
 		select {

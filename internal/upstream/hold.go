@@ -12,15 +12,15 @@ import (
 // file descriptor and a buffer. Further clients fail at once.
 const maxOnHold = 10_000
 
-// isClosed reports whether e is down, and the latest TCP connect to it has failed.
-func (e *Endpoint) isClosed() bool { return e.isDown() && e.lastConnect.load() != accepted }
+// acceptsNoConnections reports whether e is down, and the latest TCP connect to it has failed.
+func (e *Endpoint) acceptsNoConnections() bool { return e.isDown() && e.lastConnect.load() != accepted }
 
 func (r *retryState) wasOnHold() bool { return r != nil && !r.holdUntil.IsZero() }
 
-// holdsOutFor reports whether the client is waiting for a backend to come back (Options.RetryDuration), and must not
+// awaitsRecoveryOf reports whether the client is waiting for a backend to come back (Options.RetryDuration), and must not
 // dial e because e still accepts no connections.
-func (a Admission) holdsOutFor(e *Endpoint) bool {
-	return a.lease.retry.wasOnHold() && a.lease.pool.o.RetryDuration > 0 && e.isClosed()
+func (a Admission) awaitsRecoveryOf(e *Endpoint) bool {
+	return a.lease.retry.wasOnHold() && a.lease.pool.o.RetryDuration > 0 && e.acceptsNoConnections()
 }
 
 // putOnHold is called when the client has no endpoint left to try. It reports whether the client should wait for one to
@@ -55,7 +55,7 @@ func (a Admission) isRefusedEverywhere(ignoresSkipped bool) bool {
 	for _, e := range endpoints {
 		switch {
 		case e.Drained():
-		case e.isClosed(), ignoresSkipped && a.lease.retry.hasSkipped(e):
+		case e.acceptsNoConnections(), ignoresSkipped && a.lease.retry.hasSkipped(e):
 			hasClosed = true
 		default:
 			return false

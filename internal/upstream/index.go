@@ -237,7 +237,7 @@ func (t *ranking) hasPrimary() bool { return t.bounds[t.winners[1].Load()].score
 
 // search offers c each endpoint under the tree node top that could beat c's best so far: first the subtree's best endpoint,
 // then recursively the sibling subtrees on the path up from its leaf.
-func (t *ranking) search(c *choice, top int) {
+func (t *ranking) search(c *picker, top int) {
 	i, best := t.winners[top].Load(), &c.best
 	if best.tier == primary && !t.beats(i, math.Float64bits(best.score), math.Float64bits(best.tieBreak), int32(best.index)) {
 		return

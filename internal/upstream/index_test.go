@@ -35,8 +35,8 @@ func largePool(t testing.TB, backends, addresses int, o Options) *Pool {
 }
 
 // choiceFor returns the choice that the next Acquire of l would begin.
-func choiceFor(l *Lease) choice {
-	c := choice{pool: l.pool, from: l.pool.current(), lease: *l, policy: l.pool.o.Policy}
+func choiceFor(l *Lease) picker {
+	c := picker{pool: l.pool, from: l.pool.current(), lease: *l, policy: l.pool.o.Policy}
 	if c.policy == Hash && l.newSession {
 		c.policy = LeastConnections
 	}

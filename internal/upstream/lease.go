@@ -76,7 +76,7 @@ func (l *Lease) Reuse(idle *Lease) {
 }
 
 func (l *Lease) holdConn() {
-	l.Admission().cancelPlace()
+	l.Admission().cancelReservation()
 	r := l.retry
 	l.hasConn, l.retry = true, nil
 	if r != nil && r.isNeededUntilResponse(l.rejected) {
@@ -130,6 +130,6 @@ func (l *Lease) Release() {
 		l.endpoint.ended()
 		l.countInView((*Stats).Ended)
 	}
-	l.Admission().cancelPlace()
+	l.Admission().cancelReservation()
 	l.Idle()
 }

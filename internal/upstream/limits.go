@@ -84,7 +84,7 @@ func (e *Endpoint) reserve(l *Lease) bool {
 			break
 		}
 	}
-	if !a.reserveHandshake(e) || !a.reservePlace(e) {
+	if !a.reserveHandshake(e) || !a.reserveConnect(e) {
 		a.cancelHandshake()
 		e.leases.Add(-l.slot())
 		return false

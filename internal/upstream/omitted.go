@@ -19,9 +19,9 @@ import (
 // service has appeared in some answer by then.
 const MaxDNSRetention = 10 * time.Minute
 
-// deadTime is how long an address that is down keeps its alarm while it is missing from DNS answers that seem incomplete.
+// deadAlarmTime is how long an address that is down keeps its alarm while it is missing from DNS answers that seem incomplete.
 // After several answers without it, it has more likely been removed.
-const deadTime = 2 * time.Minute
+const deadAlarmTime = 2 * time.Minute
 
 // addresses returns the addresses in the latest DNS answer for b, and those that only earlier answers had. An address
 // may occur more than once; its first occurrence counts.
@@ -59,7 +59,7 @@ func (r *resolution) addOmitted(b *Backend, port uint16, omitted []resolver.Omit
 			r.failed = append(r.failed, e)
 			if e.Drained() { // the server was stopped on purpose, so it must raise no alarm after its drain expires
 				e.lastDrained.Store(r.at.UnixNano())
-			} else if !o.Removed && r.at.Sub(o.Since) < deadTime && o.Since.UnixNano() > e.lastDrained.Load() {
+			} else if !o.Removed && r.at.Sub(o.Since) < deadAlarmTime && o.Since.UnixNano() > e.lastDrained.Load() {
 				s.retired, s.dead = append(s.retired, e), append(s.dead, e)
 			}
 		case o.Removed:
@@ -76,8 +76,8 @@ func (r *resolution) addOmitted(b *Backend, port uint16, omitted []resolver.Omit
 // isListed reports whether r.candidates[i] is in the latest DNS answer.
 func (r *resolution) isListed(i int) bool { return i < len(r.endpoints) }
 
-// offers reports whether l may use r.candidates[i]. An endpoint that DNS no longer lists is only for sticky clients.
-func (r *resolution) offers(i int, l *Lease, policy Policy) bool {
+// isCandidateFor reports whether l may use r.candidates[i]. An endpoint that DNS no longer lists is only for sticky clients.
+func (r *resolution) isCandidateFor(i int, l *Lease, policy Policy) bool {
 	if r.isListed(i) {
 		return true
 	}

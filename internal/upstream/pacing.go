@@ -35,10 +35,10 @@ func (a Admission) beginPacing(since time.Time) {
 	}
 }
 
-// keptEndpoint returns the endpoint that was picked for the client before its connect was throttled, or nil to pick
+// firstPick returns the endpoint that was picked for the client before its connect was throttled, or nil to pick
 // again. The first pick holds for up to one connect timeout, and only while some endpoint returns 5xx errors and would
 // otherwise attract every waiter.
-func (a Admission) keptEndpoint() *Endpoint {
+func (a Admission) firstPick() *Endpoint {
 	l := a.lease
 	if l.retry == nil || l.retry.chosen == nil {
 		return nil
@@ -60,12 +60,12 @@ func (a Admission) keptEndpoint() *Endpoint {
 	return e
 }
 
-// takeKeptSlot assigns the client to e, the endpoint that was picked before its connect was throttled, or returns
+// takeFirstPickSlot assigns the client to e, the endpoint that was picked before its connect was throttled, or returns
 // [ErrBusy] if e is full. It does not advance the round robin, which has counted this client already.
-func (a Admission) takeKeptSlot(e *Endpoint) error {
+func (a Admission) takeFirstPickSlot(e *Endpoint) error {
 	l := a.lease
 	if e.isFull(l) || !e.reserve(l) {
-		l.retry.awaits = &e.pacer
+		l.retry.awaitedPacer = &e.pacer
 		return ErrBusy
 	}
 	l.holdSlot(e)
@@ -119,13 +119,13 @@ func (a Admission) waitInOrder(e *Endpoint) {
 		return
 	}
 	if l.retry.chosen = e; e != nil {
-		l.retry.awaits = &e.pacer
+		l.retry.awaitedPacer = &e.pacer
 	}
 }
 
-// reservePlace reserves one of e's concurrent connects if the client is being throttled, and reports false if all are
+// reserveConnect reserves one of e's concurrent connects if the client is being throttled, and reports false if all are
 // in use.
-func (a Admission) reservePlace(e *Endpoint) bool {
+func (a Admission) reserveConnect(e *Endpoint) bool {
 	l := a.lease
 	if !a.isPaced() || !e.hasWindow() {
 		return true
@@ -133,16 +133,16 @@ func (a Admission) reservePlace(e *Endpoint) bool {
 	if !e.pacer.Reserve() {
 		return false
 	}
-	l.retry.place, l.retry.placedAt = &e.pacer, time.Now()
+	l.retry.reservation, l.retry.reservedAt = &e.pacer, time.Now()
 	return true
 }
 
-// cancelPlace cancels the connect that the client has reserved with its endpoint's pacer, if it has not dialed.
-func (a Admission) cancelPlace() {
-	if r := a.lease.retry; r != nil && r.place != nil {
-		place := r.place
-		r.place = nil
-		place.Cancel()
+// cancelReservation cancels the connect that the client has reserved with its endpoint's pacer, if it has not dialed.
+func (a Admission) cancelReservation() {
+	if r := a.lease.retry; r != nil && r.reservation != nil {
+		reservation := r.reservation
+		r.reservation = nil
+		reservation.Cancel()
 	}
 }
 
@@ -150,8 +150,8 @@ func (a Admission) cancelPlace() {
 // throttled from now on, and has to acquire an endpoint again.
 func (a Admission) mayDial() bool {
 	l := a.lease
-	hasPlace := l.retry != nil && l.retry.place != nil
-	if hasPlace || !l.endpoint.hasWindow() || !l.endpoint.pacer.IsFull() {
+	hasReservation := l.retry != nil && l.retry.reservation != nil
+	if hasReservation || !l.endpoint.hasWindow() || !l.endpoint.pacer.IsFull() {
 		return true
 	}
 	a.beginPacing(time.Now())
@@ -164,13 +164,13 @@ func (a Admission) ticket() pacing.Ticket {
 	l := a.lease
 	r := cmp.Or(l.retry, &retryState{})
 	var reserved time.Time
-	if r.place != nil {
-		reserved = r.placedAt
+	if r.reservation != nil {
+		reserved = r.reservedAt
 	} else if !l.endpoint.hasWindow() {
 		return pacing.Ticket{}
 	}
 	t := l.endpoint.pacer.Begin(reserved, r.pacedSince)
-	r.place, t.Repeats = nil, r.repeats
+	r.reservation, t.Repeats = nil, r.repeats
 	return t
 }
 
@@ -266,7 +266,7 @@ func (q *waitQueue) OnRoom(p *pacing.Pacer) {
 	if q.length.Load() > 0 {
 		q.mu.Lock()
 		q.noteProgress(p)
-		q.serveAndUnlock(serving{room: p})
+		q.serveAndUnlock(dispatchScope{onlyPacer: p})
 	}
 }
 
@@ -295,7 +295,7 @@ func (p *Pool) RejectPaced() (undo func()) {
 func (p *Pool) HasQueuedHandshakes() bool {
 	const recently = 10 * time.Second // a dial that the overflow has delayed has timed out by then
 	return p.HasPaced() && slices.ContainsFunc(p.Endpoints(), func(e *Endpoint) bool {
-		return time.Since(e.Pacing().Until) < recently && int64(e.Leases()) > e.Figures().Connections
+		return time.Since(e.Pacing().Until) < recently && int64(e.Leases()) > e.Summary().Connections
 	})
 }
 

@@ -60,14 +60,14 @@ func (p *Pool) pick(r *resolution, l *Lease, policy Policy) (best candidate, sho
 			return c.result()
 		}
 	}
-	c := choice{pool: p, from: r, lease: *l, policy: policy}
+	c := picker{pool: p, from: r, lease: *l, policy: policy}
 	c.search()
 	return c.result()
 }
 
-// A choice holds the state of one search for a client's best endpoint. The order in which candidates are considered
+// A picker holds the state of one search for a client's best endpoint. The order in which candidates are considered
 // does not affect the result.
-type choice struct {
+type picker struct {
 	pool   *Pool
 	from   *resolution
 	lease  Lease // a copy, so that the original does not escape to the heap
@@ -82,7 +82,7 @@ type choice struct {
 }
 
 // search finds the best endpoint for the client, and stores it in c.best. It skips candidates that cannot win.
-func (c *choice) search() {
+func (c *picker) search() {
 	switch r := c.from; {
 	case c.policy == Hash:
 		r.searchByHash(&c.lease, &c.best, c.consider)
@@ -99,7 +99,7 @@ func (c *choice) search() {
 	}
 }
 
-func (c *choice) consider(i int) {
+func (c *picker) consider(i int) {
 	p, l, e := c.pool, &c.lease, c.from.candidates[i]
 	a := l.Admission()
 	c.considered++
@@ -108,11 +108,11 @@ func (c *choice) consider(i int) {
 		isDown = e.hasFailed() || p.refuses(e)
 	}
 	switch {
-	case !c.from.offers(i, l, c.policy), e.Drained() && !l.outlastsDrain(e), l.retry.hasSkipped(e):
+	case !c.from.isCandidateFor(i, l, c.policy), e.Drained() && !l.outlastsDrain(e), l.retry.hasSkipped(e):
 	case isDown && l.healthyOnly, c.avoidsSilent(e):
 		c.mayBeFreed = c.mayBeFreed || l.healthyOnly
 	case !l.healthyOnly && l.retry.hasFailed(e), !l.healthyOnly && l.retry.wouldRepeat(e), isDown && p.refuses(e):
-	case isDown && a.holdsOutFor(e):
+	case isDown && a.awaitsRecoveryOf(e):
 	case c.policy == Hash: // a sticky client waits for its own endpoint, so limits are checked only after the pick
 		c.best.keepBetter(c.rank(e, isDown), i)
 	case e.isAtLimit(l), a.isPaced() && !a.awaitsWindow(e, c.policy) && a.isWindowFull(e),
@@ -127,7 +127,7 @@ func (c *choice) consider(i int) {
 	}
 }
 
-func (c *choice) result() (best candidate, shouldWait bool) {
+func (c *picker) result() (best candidate, shouldWait bool) {
 	best = c.best
 	a := c.lease.Admission()
 	switch {
@@ -135,14 +135,14 @@ func (c *choice) result() (best candidate, shouldWait bool) {
 		return best, c.someFull || c.mayBeFreed
 	case a.isPaced() && a.awaitsWindow(best.endpoint, c.policy) && a.isWindowFull(best.endpoint):
 		if c.policy == Hash {
-			c.lease.retry.awaits = &best.endpoint.pacer
+			c.lease.retry.awaitedPacer = &best.endpoint.pacer
 		}
 		return best, true
 	case c.policy == Hash && best.endpoint.isAtLimit(&c.lease): // a sticky client waits for its own endpoint
 		return candidate{}, best.tier < pinnedDown || a.waitsForLastResort()
 	case a.isHeldBackBy(best.endpoint): // a slow endpoint keeps its sticky clients, and does not cause a failover to a standby
 		if c.policy == Hash {
-			c.lease.retry.heldBy = best.endpoint
+			c.lease.retry.throttledAt = best.endpoint
 		}
 		return best, true
 	case c.primaryFull && best.tier > primary, c.someFull && best.tier > backup:
@@ -161,7 +161,7 @@ func (c *candidate) keepBetter(rival candidate, index int) {
 }
 
 // rank returns the tier and the score of e for the client.
-func (c *choice) rank(e *Endpoint, isDown bool) candidate {
+func (c *picker) rank(e *Endpoint, isDown bool) candidate {
 	l, policy := &c.lease, c.policy
 	r := candidate{endpoint: e, tier: primary, weight: e.Backend.weight}
 	if r.weight == 0 {
@@ -193,7 +193,7 @@ func (c *choice) rank(e *Endpoint, isDown bool) candidate {
 		if policy == LeastConnections { // clients that pacing has queued for e count as its connections
 			r.score += float64(slots(e.waiters.Load()).all()) / r.weight
 		}
-		if policy == LeastConnections && e.streakOf(l).sitsOut(l.pool) {
+		if policy == LeastConnections && e.streakOf(l).isSkipped(l.pool) {
 			r.score += failingPenalty
 		}
 	}

@@ -185,7 +185,7 @@ func TestKeyOfPathQueryAndUser(t *testing.T) {
 			want.Key = h.Sum64()
 		}
 		for text := range strings.SplitSeq(c.spellings, "|") {
-			if got := c.sticky.RequestOf(addr, &session.Request{Below: []byte(text), Query: []byte(text), Principal: text}); got != want {
+			if got := c.sticky.RequestOf(addr, &session.Request{Subpath: []byte(text), Query: []byte(text), Principal: text}); got != want {
 				t.Errorf("%+v, %q: got %+v, want %+v", c.sticky, text, got, want)
 			}
 		}

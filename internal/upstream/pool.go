@@ -111,7 +111,7 @@ func New(backends []*Backend, o Options, log *slog.Logger) *Pool {
 			b.BackendState = p.backend(b.URI, log)
 		}
 	}
-	p.resolved.Store(&resolution{byBackend: make([]share, len(backends))})
+	p.resolved.Store(&resolution{byBackend: make([]backendEndpoints, len(backends))})
 	if p.active.Load() == nil {
 		p.activate()
 	}
@@ -128,7 +128,7 @@ func (p *Pool) Stop() {
 	if active := p.active.Load(); active == p {
 		p.health.stop()
 		p.stopped.Store(true)
-		p.updateStrays()
+		p.updateOrphanLogger()
 	} else {
 		unused = p.backendsNotIn(active)
 	}
@@ -175,7 +175,7 @@ func (p *Pool) Endpoints() []*Endpoint { return p.current().endpoints }
 func (p *Pool) Lookup(uri string, addr netip.AddrPort) *Endpoint {
 	b := p.backendAt(uri)
 	if b == nil {
-		return newEndpoint(&Backend{URI: uri, Index: -1, BackendState: p.ensureStrays().removed, pool: p}, addr, p.unlisted())
+		return newEndpoint(&Backend{URI: uri, Index: -1, BackendState: p.ensureOrphanStats().removed, pool: p}, addr, p.unlisted())
 	}
 	if e := p.current().listedAt(b, addr); e != nil {
 		return e

@@ -36,10 +36,10 @@ func (h *healthChecker) probe(e *Endpoint, generation int, why probeRequest) err
 	return h.record(e, r)
 }
 
-// probeBeside runs a short extra probe of e while the connect of the regular probe seems to hang. The kernel
+// probeInParallel runs a short extra probe of e while the connect of the regular probe seems to hang. The kernel
 // retransmits a SYN with exponential backoff, so the regular probe may notice a recovered host seconds late. A failure
 // of the extra probe is ignored, since the backend may only be slow.
-func (h *healthChecker) probeBeside(e *Endpoint, generation int) {
+func (h *healthChecker) probeInParallel(e *Endpoint, generation int) {
 	r := probeResult{generation: generation, began: time.Now()}
 	switch err := h.callProbe(e, min(cmp.Or(h.pool().o.ProbeTimeout, minBackoff), minBackoff)); {
 	case h.ctx.Err() != nil:
@@ -66,7 +66,7 @@ func (h *healthChecker) record(e *Endpoint, r probeResult) error {
 		s.passed = time.Now()
 	}
 	h.mu.Unlock()
-	inconclusive := overtaken || outage.Exhausted(err) || e.isCrowdedOut(err, r.began)
+	inconclusive := overtaken || outage.Exhausted(err) || e.timedOutUnderLoad(err, r.began)
 	if !inconclusive {
 		if streak := h.countStreak(e, err); streak > 0 {
 			return h.recordBelowThreshold(e, r, streak)

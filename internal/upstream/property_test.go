@@ -258,7 +258,7 @@ func (w *world) checkCounts() {
 		}
 	}
 	for _, b := range w.Backends() {
-		if n := b.Figures().Connections; n != conns[b.BackendState] {
+		if n := b.Summary().Connections; n != conns[b.BackendState] {
 			w.t.Fatalf("backend %s counts %d connections, clients hold %d", b.URI, n, conns[b.BackendState])
 		}
 	}

@@ -37,7 +37,7 @@ type waitQueue struct {
 	stall      stall
 	wastedAt   time.Time // when a backend last replied to a TCP client that had left
 	timer      *time.Timer
-	due        time.Time // when timer fires
+	timerAt    time.Time // when timer fires
 }
 
 // initialWindow is how many queued clients may connect at once. Each success lets one more start. It is the
@@ -81,11 +81,11 @@ func (q *waitQueue) enqueue(w *waiter) {
 	// Try to serve w at once, since a slot may have been freed since Acquire. That is pointless behind other waiters, unless
 	// they wait for a particular endpoint or under different limits.
 	if w.lease.Admission().isPaced() { // try only w: OnRoom serves the other paced clients
-		q.serveAndUnlock(serving{first: w, isAlone: true})
+		q.serveAndUnlock(dispatchScope{first: w, isAlone: true})
 		return
 	}
 	if ahead := waiterAt(w.element.Prev()); ahead == nil || ahead.chosen != nil || q.state.active.Load().hasStickyClients() || w.lane.isMixed() {
-		q.serveAndUnlock(serving{first: w})
+		q.serveAndUnlock(dispatchScope{first: w})
 		return
 	}
 	q.mu.Unlock()
@@ -101,7 +101,7 @@ func (q *waitQueue) cancel(w *waiter) bool {
 		w.reportLimit()
 		q.patience.GiveUp(time.Since(w.since))
 		if w.lease.Admission().isPaced() {
-			q.stall.noteDeparture(w.since)
+			q.stall.noteClientTimeout(w.since)
 		}
 	}
 	return waiting
@@ -125,5 +125,5 @@ func (q *waitQueue) attemptEnded(o outcome) {
 	case o == succeeded:
 		q.growth++
 	}
-	q.serveAndUnlock(serving{})
+	q.serveAndUnlock(dispatchScope{})
 }

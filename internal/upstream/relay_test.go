@@ -285,7 +285,7 @@ func TestInheritedRelayKeepsItsBackendAddress(t *testing.T) {
 		if drains, watched := b.MustLeave(holder{&l}, addr), r.RelaysThrough(member); !drains || !watched {
 			t.Errorf("a drain of the address closes it: %v; its member is watched for silence: %v", drains, watched)
 		}
-		if l.Release(); b.Figures().Connections != 0 {
+		if l.Release(); b.Summary().Connections != 0 {
 			t.Error("the connection is still counted")
 		}
 	})

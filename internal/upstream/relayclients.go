@@ -11,9 +11,9 @@ import (
 // connections stay open. This file tracks those connections, for status reports, for drains, and to move their clients when
 // the relaying gateway stops.
 
-// retiredMemory is the minimum time for which a withdrawn route through another cluster member is remembered. That
+// retiredRouteTTL is the minimum time for which a withdrawn route through another cluster member is remembered. That
 // member withdraws an address as soon as it is drained there, which may be before the same drain reaches this gateway.
-const retiredMemory = time.Minute
+const retiredRouteTTL = time.Minute
 
 // A retiredRelay is a withdrawn route through another cluster member, which gets no new clients. It keeps no configuration
 // in memory.
@@ -51,7 +51,7 @@ func (t *relayTable) inherit(b *Backend, route Route) *Endpoint {
 func (t *relayTable) clientsByMember() (clients map[netip.AddrPort]int) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.retired = slices.DeleteFunc(t.retired, func(r retiredRelay) bool { return r.clients() == 0 && time.Since(r.since) > retiredMemory })
+	t.retired = slices.DeleteFunc(t.retired, func(r retiredRelay) bool { return r.clients() == 0 && time.Since(r.since) > retiredRouteTTL })
 	t.each(func(_ *BackendState, e *endpointState) {
 		if n := e.clients(); n > 0 {
 			if clients == nil {
@@ -63,13 +63,13 @@ func (t *relayTable) clientsByMember() (clients map[netip.AddrPort]int) {
 	return clients
 }
 
-// each calls visit for every route through another cluster member, including withdrawn ones. The caller must hold t.mu.
-func (t *relayTable) each(visit func(*BackendState, *endpointState)) {
+// each calls visitRoute for every route through another cluster member, including withdrawn ones. The caller must hold t.mu.
+func (t *relayTable) each(visitRoute func(*BackendState, *endpointState)) {
 	for key, e := range t.endpoints {
-		visit(key.backend, e.endpointState)
+		visitRoute(key.backend, e.endpointState)
 	}
 	for _, r := range t.retired {
-		visit(r.backend, r.endpointState)
+		visitRoute(r.backend, r.endpointState)
 	}
 }
 

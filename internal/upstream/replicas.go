@@ -75,7 +75,7 @@ func (e *Endpoint) isInUnusedFamily() bool {
 }
 
 func (e *Endpoint) hasWorked() bool {
-	f := e.stats.Figures()
+	f := e.stats.Summary()
 	return f.Connections > 0 || f.Connects[outage.OK] > 0 || f.Probes[1] > 0
 }
 
@@ -88,9 +88,9 @@ func (e *Endpoint) InRotation() bool { return !e.isDown() }
 // Untested reports whether the endpoint is new, and is avoided until its first active health check has finished.
 func (e *Endpoint) Untested() bool { return e.untested.Load() }
 
-// Figures returns a copy of the connection and probe statistics of this address, and whether it is up.
-func (e *Endpoint) Figures() outage.Figures {
-	f := e.stats.Figures()
+// Summary returns a copy of the connection and probe statistics of this address, and whether it is up.
+func (e *Endpoint) Summary() outage.Summary {
+	f := e.stats.Summary()
 	f.Up = e.Up()
 	return f
 }
@@ -100,10 +100,10 @@ func (e *Endpoint) hasOther(list []*Endpoint, ok func(*Endpoint) bool) bool {
 	return slices.ContainsFunc(list, func(other *Endpoint) bool { return other.endpointState != e.endpointState && ok(other) })
 }
 
-// impact returns how a failure of e is recorded in the statistics of the endpoint and of its backend. At most one of
+// failureImpact returns how a failure of e is recorded in the statistics of the endpoint and of its backend. At most one of
 // them logs it. The backend begins no outage while another replica works, since the next client would end that outage
 // at once.
-func (e *Endpoint) impact(isDial bool) (own, backend outage.Impact) {
+func (e *Endpoint) failureImpact(isDial bool) (own, backend outage.Impact) {
 	if e.stats == e.Backend.pool.unlisted().stats {
 		return outage.Noted, outage.Logged
 	}

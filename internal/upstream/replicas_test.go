@@ -56,7 +56,7 @@ func (r *replicaRig) request(request Request) *Endpoint {
 			elapsed = 3 * time.Second
 		}
 		l.Connected(0)
-		l.Endpoint().Answered(status, elapsed)
+		l.Endpoint().RecordResponse(status, elapsed)
 		return l.Endpoint()
 	}
 	return nil
@@ -141,7 +141,7 @@ func TestUpgradeKeepsTheHealthOfReplicas(t *testing.T) {
 		old.serve(5)
 		snapshot, _ := old.pool.Snapshot()
 		next.pool.Restore(snapshot)
-		if list := next.Replicas(); len(list) != 2 || !list[0].Up() || list[1].Up() || list[1].Figures().Error != outage.Reason(errOff) {
+		if list := next.Replicas(); len(list) != 2 || !list[0].Up() || list[1].Up() || list[1].Summary().Error != outage.Reason(errOff) {
 			t.Fatalf("the dead replica is not restored from %+v", snapshot)
 		}
 		if next.serve(5); strings.Count(next.log.String(), "works again") != 1 {
@@ -156,7 +156,7 @@ func TestInheritedClientsOfAVanishedAddressAreCounted(t *testing.T) {
 		l := r.pool.NewLease(Request{})
 		l.Restore(r.URI, netip.MustParseAddrPort("10.0.0.9:80"))
 		r.serve(2)
-		if _, retired := r.Addresses(); len(retired) != 1 || retired[0].Figures().Connections != 1 {
+		if _, retired := r.Addresses(); len(retired) != 1 || retired[0].Summary().Connections != 1 {
 			t.Fatalf("retired: %v", retired)
 		}
 		l.Release()

@@ -21,22 +21,22 @@ type resolution struct {
 	failed     []*Endpoint // missing and down, so unused until DNS lists them again
 	candidates []*Endpoint // the concatenation of the fields endpoints, omitted and removed
 
-	byBackend  []share
+	byBackend  []backendEndpoints
 	index      *index     // nil for a small pool
 	unresolved []*Backend // backends whose name has no address
 	at         time.Time
 }
 
-// A share lists the endpoints of one backend, grouped by whether DNS still returns their addresses.
-type share struct {
+// A backendEndpoints lists the endpoints of one backend, grouped by whether DNS still returns their addresses.
+type backendEndpoints struct {
 	endpoints, retired, omitted []*Endpoint
 	dead                        []*Endpoint // endpoints that are down, and missing from a DNS answer that seems incomplete
 }
 
 // of returns the endpoints that belong to b. There are none if b is not configured.
-func (r *resolution) of(b *Backend) share {
+func (r *resolution) of(b *Backend) backendEndpoints {
 	if b.Index < 0 {
-		return share{}
+		return backendEndpoints{}
 	}
 	return r.byBackend[b.Index]
 }
@@ -53,7 +53,7 @@ func (p *Pool) current() *resolution {
 	r := p.resolved.Load()
 	if len(r.endpoints) == 0 {
 		p.resolving.Lock() // wait for the rebuild, since a stale empty list would fail the request
-	} else if !p.isDue(r) || !p.resolving.TryLock() {
+	} else if !p.isResolutionStale(r) || !p.resolving.TryLock() {
 		return r
 	}
 	defer p.resolving.Unlock()
@@ -69,7 +69,7 @@ func (p *Pool) current() *resolution {
 	return r
 }
 
-func (p *Pool) isDue(r *resolution) bool {
+func (p *Pool) isResolutionStale(r *resolution) bool {
 	return int64(time.Since(p.created)) >= p.resolvedUntil.Load() ||
 		slices.ContainsFunc(r.unresolved, func(b *Backend) bool { return len(b.Addrs()) > 0 })
 }
@@ -99,7 +99,7 @@ func (p *Pool) renew(old *resolution) *resolution {
 // resolve builds the endpoint list from the current addresses of all backends. Endpoints keep their health and counters from
 // the previous list, old, which may date from before a reload.
 func (p *Pool) resolve(old *resolution) *resolution {
-	r := &resolution{at: time.Now(), byBackend: make([]share, len(p.backends))}
+	r := &resolution{at: time.Now(), byBackend: make([]backendEndpoints, len(p.backends))}
 	known, inUse := make(map[endpointKey]*Endpoint), make(map[*BackendState][]*Endpoint)
 	for _, e := range old.all() {
 		if known[e.key()] == nil {

@@ -36,12 +36,12 @@ const (
 	// while the endpoint refuses connections, which costs its server nothing. Clients reconnect within a second or two,
 	// so with one probe per second most of them would go to the first backend that recovers.
 	fastInterval = 250 * time.Millisecond
-	// rushInterval replaces fastInterval for rushTime after an outage of all endpoints has ended. All clients of the
+	// stormProbeInterval replaces fastInterval for stormProbeTime after an outage of all endpoints has ended. All clients of the
 	// service then reconnect within about a second, so each fastInterval of delay would send a quarter of them to the
 	// first backend that recovered.
-	rushInterval = 25 * time.Millisecond
-	// rushTime is how long rushInterval applies. It covers the first reconnect attempt of each client.
-	rushTime = 2 * time.Second
+	stormProbeInterval = 25 * time.Millisecond
+	// stormProbeTime is how long stormProbeInterval applies. It covers the first reconnect attempt of each client.
+	stormProbeTime = 2 * time.Second
 	// restartWindow is how long an endpoint is probed frequently after it has gone down. It covers the restart of a
 	// slow application or the reboot of a host. It is also how long a service counts as having clients after the last
 	// one has left or failed, which is longer than their reconnect backoff.
@@ -98,15 +98,15 @@ func (h *healthChecker) mayBeRestarting(e *Endpoint, now time.Time) bool {
 	return monotonic.Nanos(now)-since < int64(restartWindow)
 }
 
-// dueAt returns when the next probe of e is due. isAwaited is true if e may be restarting and the service has clients.
+// nextProbeAt returns when the next probe of e is due. isAwaited is true if e may be restarting and the service has clients.
 // The caller must hold h.mu.
-func (h *healthChecker) dueAt(e *Endpoint, isAwaited bool) time.Time {
+func (h *healthChecker) nextProbeAt(e *Endpoint, isAwaited bool) time.Time {
 	s := &e.probe
 	switch {
 	case !e.state.load().isConfirmed(), s.streak > 0: // markDown has set the time, or the endpoint is passing its checks
 		return s.next
-	case isAwaited && e.lastConnect.load() == refused && monotonic.Nanos(s.last)-h.outageEnded < int64(rushTime):
-		return earlier(s.next, s.last.Add(rushInterval))
+	case isAwaited && e.lastConnect.load() == refused && monotonic.Nanos(s.last)-h.outageEnded < int64(stormProbeTime):
+		return earlier(s.next, s.last.Add(stormProbeInterval))
 	case h.pool().Waiting() > 0, isAwaited && e.lastConnect.load() == refused:
 		return earlier(s.next, s.last.Add(fastInterval))
 	case isAwaited:
@@ -150,7 +150,7 @@ func (h *healthChecker) startProbe(e *Endpoint, isAwaited bool, now time.Time) (
 	s := &e.probe
 	generation, why := s.generation, s.requested
 	if !s.inFlight {
-		if left := h.dueAt(e, isAwaited).Sub(now); left > 0 {
+		if left := h.nextProbeAt(e, isAwaited).Sub(now); left > 0 {
 			return left
 		}
 		s.inFlight, s.began = true, now
@@ -161,7 +161,7 @@ func (h *healthChecker) startProbe(e *Endpoint, isAwaited bool, now time.Time) (
 	}
 	if now.Sub(s.began) >= minBackoff {
 		s.began = now
-		h.tasks.Go(func() { h.probeBeside(e, generation) })
+		h.tasks.Go(func() { h.probeInParallel(e, generation) })
 	}
 	return s.began.Add(minBackoff).Sub(now)
 }

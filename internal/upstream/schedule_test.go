@@ -279,7 +279,7 @@ func TestRushOfProbesEndsAfterTwoSeconds(t *testing.T) {
 		r.seconds(3, func() { r.openWebSockets(1) })
 		r.off[0].Store(false)
 		r.openWebSockets(1)
-		pass(rushTime + fastInterval)
+		pass(stormProbeTime + fastInterval)
 		probes.Store(0)
 		if pass(10 * time.Second); probes.Load() != 40 {
 			t.Errorf("%d probes in 10 s, want 40", probes.Load())

@@ -33,7 +33,7 @@ func (p *Pool) exemptsLongLived() bool { return !p.o.Unpaced && !p.hasShortConne
 
 // skipsSlowStart reports whether the client may go to a recovering endpoint at its full weight. It decides once for
 // each pick.
-func (c *choice) skipsSlowStart() bool {
+func (c *picker) skipsSlowStart() bool {
 	if !c.knowsExemption {
 		c.knowsExemption, c.isExempt = true, c.lease.isLongLived() && c.lease.pool.exemptsLongLived()
 	}
@@ -63,7 +63,7 @@ func (p *Pool) hasShortConnections() bool {
 func (e *Endpoint) beginSlowStart() { e.slowStart.Store(monotonic.Now()) }
 
 // slowStartFactor returns the multiplier of the weight of e for the client, which ramps up to 1 after a recovery.
-func (c *choice) slowStartFactor(e *Endpoint) float64 {
+func (c *picker) slowStartFactor(e *Endpoint) float64 {
 	began := e.slowStart.Load()
 	if began == 0 {
 		return 1
@@ -88,7 +88,7 @@ func (s *State) noteSlowTurn(e *Endpoint) {
 	}
 }
 
-// needsOwnRound reports whether l must use [longLivedRoundRobin] in place of [RoundRobin].
-func (l *Lease) needsOwnRound() bool {
+// needsLongLivedRoundRobin reports whether l must use [longLivedRoundRobin] in place of [RoundRobin].
+func (l *Lease) needsLongLivedRoundRobin() bool {
 	return l.pool.round.Load() < l.pool.slowTurnsUntil.Load() && l.isLongLived() && l.pool.exemptsLongLived()
 }

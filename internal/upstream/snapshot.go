@@ -126,7 +126,7 @@ func (p *Pool) RestoreAvailability(unavailable bool) {
 }
 
 // StatsOf returns the statistics of backends, for [outage.Snapshot] and [outage.Restore].
-func StatsOf(backends []*Backend) (list []*outage.BackEnd) {
+func StatsOf(backends []*Backend) (list []*outage.Stats) {
 	for _, b := range backends {
 		list = append(list, b.Stats)
 	}
@@ -156,9 +156,9 @@ func WaitStartToWallClock(start time.Time) time.Time {
 
 // WaitStartFromWallClock converts the start of a wait from the wall-clock time in a snapshot to this process's timeout clock
 // (package runclock).
-func WaitStartFromWallClock(kept time.Time) time.Time {
+func WaitStartFromWallClock(saved time.Time) time.Time {
 	now := time.Now()
-	return runclock.FromReal(now).Add(kept.Sub(now))
+	return runclock.FromReal(now).Add(saved.Sub(now))
 }
 
 // SnapshotWaitDeadline returns the wall-clock time at which the client's wait for a backend times out, for a snapshot.
@@ -173,9 +173,9 @@ func (a Admission) SnapshotWaitDeadline() time.Time {
 
 // RestoreDeadline sets the deadline that [Admission.SnapshotWaitDeadline] has saved. The queue is ordered by deadline,
 // so this also restores the client's position.
-func (a Admission) RestoreDeadline(kept time.Time) {
-	if !kept.IsZero() {
-		a.lease.retryState().deadline = WaitStartFromWallClock(kept)
+func (a Admission) RestoreDeadline(saved time.Time) {
+	if !saved.IsZero() {
+		a.lease.retryState().deadline = WaitStartFromWallClock(saved)
 	}
 }
 

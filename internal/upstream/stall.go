@@ -16,24 +16,24 @@ import (
 // A stall counts the queued clients that have given up since a throttled backend last accepted a connection. It is guarded
 // by waitQueue.mu.
 type stall struct {
-	began         time.Time
-	departures    int           // the clients that both arrived and gave up during this stall
-	waited        time.Duration // the total wait of the clients that gave up
-	lastDeparture time.Time
+	began             time.Time
+	clientTimeouts    int           // the clients that both arrived and gave up during this stall
+	waited            time.Duration // the total wait of the clients that gave up
+	lastClientTimeout time.Time
 }
 
-// noteDeparture records that a client has disconnected while queued for a stalled backend. since is when it began to wait.
-func (s *stall) noteDeparture(since time.Time) {
+// noteClientTimeout records that a client has disconnected while queued for a stalled backend. since is when it began to wait.
+func (s *stall) noteClientTimeout(since time.Time) {
 	if waited := time.Since(since); waited >= overload.MaxDelay && since.After(s.began) {
-		s.departures, s.waited, s.lastDeparture = s.departures+1, s.waited+waited, time.Now()
+		s.clientTimeouts, s.waited, s.lastClientTimeout = s.clientTimeouts+1, s.waited+waited, time.Now()
 	}
 }
 
 // timeout estimates the clients' own timeout as the mean wait of those that disconnected. It is 0 if none has done so
 // lately.
 func (s *stall) timeout() time.Duration {
-	mean := s.waited / time.Duration(max(s.departures, 1))
-	if time.Since(s.lastDeparture) > mean {
+	mean := s.waited / time.Duration(max(s.clientTimeouts, 1))
+	if time.Since(s.lastClientTimeout) > mean {
 		return 0
 	}
 	return mean
@@ -108,7 +108,7 @@ func (q *waitQueue) beginRecovery(r *recovery) {
 	patient := 0
 	for w := range q.all() {
 		s := w.lease.retry
-		mayUseBackend := s.awaits == nil || s.awaits == r.pacer
+		mayUseBackend := s.awaitedPacer == nil || s.awaitedPacer == r.pacer
 		if w.lease.Admission().isPaced() && !s.isHandover && mayUseBackend {
 			paced = append(paced, w)
 			if !s.hasClosed && r.patientAt(w).Before(r.began) {
@@ -116,7 +116,7 @@ func (q *waitQueue) beginRecovery(r *recovery) {
 			}
 		}
 	}
-	if patient >= q.stall.departures {
+	if patient >= q.stall.clientTimeouts {
 		return
 	}
 	for _, w := range paced {
@@ -150,7 +150,7 @@ func (q *waitQueue) noteResponse(p *pacing.Pacer) {
 			w.notBefore = time.Time{}
 		}
 	}
-	q.serveAndUnlock(serving{})
+	q.serveAndUnlock(dispatchScope{})
 }
 
 // A TCP client that has sent data stays in the wait queue when it closes. It may only have half-closed, or expect no reply,
@@ -179,7 +179,7 @@ func (a Admission) ClientClosed() (hasGivenUp bool) {
 		w.lease.retry.hasClosed = true
 	}
 	if a.isPaced() {
-		q.stall.noteDeparture(since)
+		q.stall.noteClientTimeout(since)
 	}
 	return true
 }
@@ -216,8 +216,8 @@ func (a Admission) RecordWastedReply() {
 	q.patience.GiveUp(overload.MaxDelay)
 }
 
-// noteDeparture records that a client has disconnected while waiting for a backend's response, which is a sign of overload.
-func (q *waitQueue) noteDeparture() {
+// noteClientTimeout records that a client has disconnected while waiting for a backend's response, which is a sign of overload.
+func (q *waitQueue) noteClientTimeout() {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	q.patience.GiveUp(overload.MaxDelay)

@@ -29,7 +29,7 @@ type State struct {
 
 	firstMessages pacing.FirstMessages
 
-	strays  atomic.Pointer[strays]
+	orphans atomic.Pointer[orphanStats]
 	stopped atomic.Bool
 }
 
@@ -70,7 +70,7 @@ func (p *Pool) activate() {
 		p.renew(known)
 	}
 	p.active.Store(p)
-	p.updateStrays()
+	p.updateOrphanLogger()
 	p.relays.onReload(p.peers != nil)
 	p.noteRoutingChange()
 	if !p.o.ActiveChecks {
@@ -190,29 +190,29 @@ func (q *waitQueue) migrate(w *waiter, p *Pool) bool {
 	return true
 }
 
-// strays holds the statistics of connections that belong to no current endpoint of a service. Most services never have
+// orphanStats holds the statistics of connections that belong to no current endpoint of a service. Most services never have
 // any.
-type strays struct {
+type orphanStats struct {
 	removed  *BackendState // shared by all backends that a reload has removed while they had clients
 	unlisted meter         // shared by all endpoints that the pool does not list; never reported
 }
 
-// ensureStrays returns the statistics for connections to removed backends and unknown addresses, creating them on first use.
-func (s *State) ensureStrays() *strays {
-	if s.strays.Load() == nil {
-		created := &strays{removed: NewBackendState(s.active.Load().log, "a former backend")}
+// ensureOrphanStats returns the statistics for connections to removed backends and unknown addresses, creating them on first use.
+func (s *State) ensureOrphanStats() *orphanStats {
+	if s.orphans.Load() == nil {
+		created := &orphanStats{removed: NewBackendState(s.active.Load().log, "a former backend")}
 		created.unlisted.stats = created.removed.At(netip.AddrPort{})
-		s.strays.CompareAndSwap(nil, created)
-		s.updateStrays()
+		s.orphans.CompareAndSwap(nil, created)
+		s.updateOrphanLogger()
 	}
-	return s.strays.Load()
+	return s.orphans.Load()
 }
 
-func (s *State) unlisted() *meter { return &s.ensureStrays().unlisted }
+func (s *State) unlisted() *meter { return &s.ensureOrphanStats().unlisted }
 
-// updateStrays makes removed backends log to the active pool's logger, or ends their logging if that pool has stopped.
-func (s *State) updateStrays() {
-	switch x := s.strays.Load(); {
+// updateOrphanLogger makes removed backends log to the active pool's logger, or ends their logging if that pool has stopped.
+func (s *State) updateOrphanLogger() {
+	switch x := s.orphans.Load(); {
 	case x == nil:
 	case s.stopped.Load():
 		x.removed.Close()

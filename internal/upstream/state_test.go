@@ -148,7 +148,7 @@ func TestMigratedLeaseCountsInOnePlace(t *testing.T) {
 	first.Migrate(to.Pool)
 	second.Migrate(to.Pool) // which lacks its backend
 	count := func(r *rig, i int) [2]int {
-		return [2]int{r.Endpoints()[i].Leases(), int(r.Backends()[i].Figures().Connections)}
+		return [2]int{r.Endpoints()[i].Leases(), int(r.Backends()[i].Summary().Connections)}
 	}
 	if count(from, 0) != [2]int{} || count(from, 1) != [2]int{} || count(to, 0) != [2]int{1, 1} {
 		t.Errorf("leases and connections: %v and %v stay, %v have moved", count(from, 0), count(from, 1), count(to, 0))

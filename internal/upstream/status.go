@@ -20,11 +20,11 @@ func (l *Lease) Responded(status int) {
 	isAuthorized := l.Admission().isSubrequest() && status/100 == 2
 	isAccepted := status == http.StatusSwitchingProtocols || isAuthorized
 	if h := l.Admission().handshake(); h != nil {
-		h.Answered(isAccepted)
+		h.RecordResponse(isAccepted)
 		l.Admission().endHandshake()
 	}
 	if isAccepted { // free the retry state, which a long-lived connection does not need
-		l.Admission().cancelPlace()
+		l.Admission().cancelReservation()
 		l.retry = nil
 	}
 }
@@ -86,7 +86,7 @@ func (s *errorStreak) notePick(picks *atomic.Uint64) {
 	}
 }
 
-func (s *errorStreak) sitsOut(p *Pool) bool {
+func (s *errorStreak) isSkipped(p *Pool) bool {
 	n, last := s.errors.Load(), s.lastPick.Load()
 	return n > 1 && p.picks.Load()-last < min(n-1, maxSkippedRounds)*uint64(len(p.resolved.Load().endpoints))
 }

@@ -94,7 +94,7 @@ func (s Sticky) valueOf(c *session.Request) []byte {
 	case s.Query != "":
 		return parameter(string(c.Query), s.Query)
 	case s.Path: // never empty, so the service's root path is a key like any other
-		return []byte(leadingSegments(path.Clean("/"+decoded(string(c.Below), url.PathUnescape)), s.Depth))
+		return []byte(leadingSegments(path.Clean("/"+decoded(string(c.Subpath), url.PathUnescape)), s.Depth))
 	case s.User:
 		return []byte(c.Principal)
 	}
@@ -282,17 +282,17 @@ func (p *Pool) RebalanceTarget(client any) *Backend {
 		return nil
 	}
 	r := p.current()
-	c := choice{pool: p, from: r, lease: *l, policy: Hash}
-	home := &c.best
-	r.searchByHash(l, home, func(i int) {
+	c := picker{pool: p, from: r, lease: *l, policy: Hash}
+	hashTarget := &c.best
+	r.searchByHash(l, hashTarget, func(i int) {
 		e := r.candidates[i]
 		takesClients := !e.isDown() && !e.untested.Load() && !e.Drained()
 		if takesClients || e.isSameServer(l.endpoint) {
-			home.keepBetter(c.rank(e, false), i)
+			hashTarget.keepBetter(c.rank(e, false), i)
 		}
 	})
-	if home.endpoint == nil || home.endpoint.id == l.endpoint.id {
+	if hashTarget.endpoint == nil || hashTarget.endpoint.id == l.endpoint.id {
 		return nil
 	}
-	return home.endpoint.Backend
+	return hashTarget.endpoint.Backend
 }

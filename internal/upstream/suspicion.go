@@ -61,9 +61,9 @@ func (p *Pool) isOverloaded(e *Endpoint, err error) bool {
 	return outage.ResultOf(err) == outage.Timeout && e.connectedWithin(p.connectTimeout/overloadDivisor) && !p.ShouldFailOver(e)
 }
 
-// isCrowdedOut reports whether a health probe, started at began, has timed out with err only because e is busy: clients have
+// timedOutUnderLoad reports whether a health probe, started at began, has timed out with err only because e is busy: clients have
 // connected meanwhile, or the probe was waiting in a listen queue from which the server is still accepting.
-func (e *Endpoint) isCrowdedOut(err error, began time.Time) bool {
+func (e *Endpoint) timedOutUnderLoad(err error, began time.Time) bool {
 	if isConnectTimeout(err) {
 		return e.connectedWithin(time.Since(began))
 	}
@@ -75,7 +75,7 @@ func (e *Endpoint) isCrowdedOut(err error, began time.Time) bool {
 
 // avoidsSilent reports whether the client is sticky, its connect has timed out, and connects to e time out too.
 // Moving its session there would gain nothing.
-func (c *choice) avoidsSilent(e *Endpoint) bool {
+func (c *picker) avoidsSilent(e *Endpoint) bool {
 	l := &c.lease
 	if l.retry == nil || !l.IsSticky() {
 		return false

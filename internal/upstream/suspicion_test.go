@@ -194,7 +194,7 @@ func TestProbeThatLosesToClientsIsInconclusive(t *testing.T) {
 				}
 			}()
 			r.connectEachSecond(e, 3*defaultProbeTimeout)
-			if failed := e.Figures().Probes[0]; failed > 0 || !e.Up() {
+			if failed := e.Summary().Probes[0]; failed > 0 || !e.Up() {
 				t.Errorf("active checks %v: %d probes count as failed; up: %v", active, failed, e.Up())
 			}
 		})

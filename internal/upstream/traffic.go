@@ -113,7 +113,7 @@ func (e *Endpoint) connected(elapsed time.Duration, isInView bool) {
 	e.stats.Connected(elapsed)
 	if isInView {
 		e.Backend.Opened()
-		e.Backend.Works()
+		e.Backend.RecordSuccess()
 	} else {
 		e.Backend.Connected(elapsed)
 	}
@@ -132,13 +132,13 @@ func (e *Endpoint) ended() {
 	e.Backend.Ended()
 }
 
-// Answered counts an HTTP response whose headers arrived after elapsed.
-func (e *Endpoint) Answered(status int, elapsed time.Duration) {
+// RecordResponse counts an HTTP response whose headers arrived after elapsed.
+func (e *Endpoint) RecordResponse(status int, elapsed time.Duration) {
 	if e.IsRelayed() {
 		return
 	}
-	e.stats.Answered(status, elapsed)
-	e.Backend.Answered(status, elapsed)
+	e.stats.RecordResponse(status, elapsed)
+	e.Backend.RecordResponse(status, elapsed)
 	e.latency.Add(elapsed)
 	if status >= http.StatusInternalServerError {
 		e.errors[StatusError].Add(1)
@@ -166,8 +166,8 @@ func (e *Endpoint) Abandoned(elapsed time.Duration) {
 	e.abandonedWait.Add(elapsed.Microseconds())
 }
 
-// Unanswered records a request that failed with err before any response, in the statistics and the outage log.
-func (e *Endpoint) Unanswered(err error) {
+// RecordNoResponse records a request that failed with err before any response, in the statistics and the outage log.
+func (e *Endpoint) RecordNoResponse(err error) {
 	if dial, ok := errors.AsType[*net.OpError](err); ok && dial.Op == "dial" {
 		e.Failed(err, 1)
 		return
@@ -207,7 +207,7 @@ func (e *Endpoint) Lost(err error, clients int) {
 func (e *Endpoint) Failed(err error, clients int) { e.recordFailure(err, clients, false) }
 
 func (e *Endpoint) recordFailure(err error, clients int, isDial bool) {
-	own, backend := e.impact(isDial)
+	own, backend := e.failureImpact(isDial)
 	e.stats.Record(err, clients, own)
 	e.Backend.Record(err, clients, backend)
 }

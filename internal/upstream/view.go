@@ -37,30 +37,30 @@ func (p *Pool) hasView() bool { return p.view.Owner != nil }
 // there has never been one. The backend's own statistics include that proxy's open connections, but not its connects.
 func (b *BackendState) ViewStats() *Stats { return b.viewStats.Load() }
 
-// ViewFigures returns the backend's statistics, counting only the connections of the internal WebSocket proxy that shares
+// ViewSummary returns the backend's statistics, counting only the connections of the internal WebSocket proxy that shares
 // the pool.
-func (b *Backend) ViewFigures() outage.Figures {
-	f, share := b.Figures(), b.ViewStats().Figures()
+func (b *Backend) ViewSummary() outage.Summary {
+	f, share := b.Summary(), b.ViewStats().Summary()
 	f.URI, f.Connections, f.Connects = share.URI, share.Connections, share.Connects
 	return f
 }
 
-// OwnFigures returns the backend's statistics without the connections of the internal WebSocket proxy that may share the
+// OwnSummary returns the backend's statistics without the connections of the internal WebSocket proxy that may share the
 // pool.
-func (b *Backend) OwnFigures() outage.Figures {
-	f := b.Figures()
+func (b *Backend) OwnSummary() outage.Summary {
+	f := b.Summary()
 	if share := b.ViewStats(); share != nil {
-		f.Connections = max(f.Connections-share.Figures().Connections, 0)
+		f.Connections = max(f.Connections-share.Summary().Connections, 0)
 	}
 	return f
 }
 
-// TotalFigures returns the backend's statistics, summed over the service and the internal WebSocket proxy that may share its
+// TotalSummary returns the backend's statistics, summed over the service and the internal WebSocket proxy that may share its
 // pool.
-func (b *Backend) TotalFigures() outage.Figures {
-	f := b.Figures()
+func (b *Backend) TotalSummary() outage.Summary {
+	f := b.Summary()
 	if share := b.ViewStats(); share != nil {
-		for result, n := range share.Figures().Connects {
+		for result, n := range share.Summary().Connects {
 			f.Connects[result] += n
 		}
 	}

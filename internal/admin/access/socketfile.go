@@ -53,7 +53,7 @@ func listenSocket(path string, all *inherit.Listeners) (*socketFile, error) {
 		return nil, err
 	}
 	s.listener.Store(l.(*net.UnixListener))
-	if isNew || leadsHere(path) { // an inherited socket may have lost its file
+	if isNew || isOwnSocket(path) { // an inherited socket may have lost its file
 		s.file, _ = os.Lstat(path)
 	}
 	return s, nil
@@ -61,7 +61,7 @@ func listenSocket(path string, all *inherit.Listeners) (*socketFile, error) {
 
 // claim checks the socket's directory and takes the lock, unless it is held already.
 func (s *socketFile) claim() (err error) {
-	if err := ownFolder(filepath.Dir(s.path)); err != nil || s.lock.isHeld() {
+	if err := ensurePrivateDir(filepath.Dir(s.path)); err != nil || s.lock.isHeld() {
 		return err
 	}
 	s.lock.release()
@@ -135,8 +135,8 @@ func isListening(path string) bool {
 	return err == nil || errors.Is(err, syscall.EAGAIN)
 }
 
-// leadsHere reports whether this process listens at path.
-func leadsHere(path string) bool {
+// isOwnSocket reports whether this process listens at path.
+func isOwnSocket(path string) bool {
 	c, err := net.DialUnix("unix", nil, &net.UnixAddr{Name: path})
 	if err != nil {
 		return errors.Is(err, syscall.EAGAIN) // commands have queued up during the upgrade
@@ -161,9 +161,9 @@ func removeStale(path string) error {
 	return os.Remove(path)
 }
 
-// ownFolder creates the directory of a socket if it is missing. It refuses a directory that other users can write to,
+// ensurePrivateDir creates the directory of a socket if it is missing. It refuses a directory that other users can write to,
 // since they could replace the socket with their own.
-func ownFolder(dir string) error {
+func ensurePrivateDir(dir string) error {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return err
 	}

@@ -8,18 +8,18 @@ import (
 	"github.com/kzfast/kzfast/internal/admin/api"
 )
 
-// A backEnd is the target of a command that acts on a backend instead of a member.
-type backEnd struct{ uri, service, member string }
+// A backendTarget is the target of a command that acts on a backend instead of a member.
+type backendTarget struct{ uri, service, member string }
 
-func (a *asking) backEndFlags(b *backEnd, usage string) {
+func (a *asking) backendFlags(b *backendTarget, usage string) {
 	f := a.Flags()
 	f.StringVar(&b.uri, "backend", "", usage)
 	f.StringVar(&b.service, "service", "", "with --backend: only for the service with this `name`")
-	a.offerFor("backend", backEndURIs)
+	a.offerFor("backend", backendURIs)
 	a.offerFor("service", serviceNames)
 }
 
-func backEndURIs(g *gateway) (uris []string) {
+func backendURIs(g *gateway) (uris []string) {
 	l, _ := get[api.List[api.Service]](g, "services", nil)
 	for _, s := range l.Items {
 		for _, b := range s.BackEnds {
@@ -32,36 +32,36 @@ func backEndURIs(g *gateway) (uris []string) {
 }
 
 // validate rejects flags that require --backend when it is missing.
-func (b *backEnd) validate() error {
+func (b *backendTarget) validate() error {
 	if b.service != "" && b.uri == "" {
 		return fail(Usage, "--service %s needs --backend URI", b.service)
 	}
 	return nil
 }
 
-// A backEndChange is the body of a drain or undrain request.
-type backEndChange struct {
+// A backendChange is the body of a drain or undrain request.
+type backendChange struct {
 	BackEnd  string `json:"backEnd"`
 	Service  string `json:"service,omitempty"`
 	Deadline string `json:"deadline,omitempty"`
 	Force    bool   `json:"force,omitempty"`
 }
 
-func (t *talk) drainBackEnd(b *backEnd, deadline time.Duration, force, wait bool) error {
-	req := backEndChange{Force: force}
+func (t *talk) drainBackend(b *backendTarget, deadline time.Duration, force, wait bool) error {
+	req := backendChange{Force: force}
 	if deadline > 0 {
 		req.Deadline = deadline.String()
 	}
-	uri, err := t.changeBackEnd(b, "drain", req)
+	uri, err := t.changeBackend(b, "drain", req)
 	if err != nil || !wait {
 		return err
 	}
 	return t.waitDrained(b, uri)
 }
 
-// changeBackEnd sends the request, and returns the URI under which services list the backend. It fails if any member
+// changeBackend sends the request, and returns the URI under which services list the backend. It fails if any member
 // did not apply the change, because restarting the backend would then disconnect clients.
-func (t *talk) changeBackEnd(b *backEnd, action string, req backEndChange) (uri string, err error) {
+func (t *talk) changeBackend(b *backendTarget, action string, req backendChange) (uri string, err error) {
 	q := url.Values{}
 	if b.member == "all" {
 		q.Set("member", b.member)

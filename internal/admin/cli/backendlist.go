@@ -8,8 +8,8 @@ import (
 	"github.com/kzfast/kzfast/internal/admin/api"
 )
 
-// printBackEnds prints a row for each backend of the chosen services, and below a name, one for each of its addresses.
-func (t *talk) printBackEnds(l api.List[api.Service], names []string) error {
+// printBackends prints a row for each backend of the chosen services, and below a name, one for each of its addresses.
+func (t *talk) printBackends(l api.List[api.Service], names []string) error {
 	out := &table{titles: []string{"SERVICE", "BACKEND", "STATE", ">CONNECTIONS", ">SERVED", ">LATENCY", ">ERRORS", "MEMBER", "REASON"}}
 	services := slices.DeleteFunc(l.Items, func(s api.Service) bool { return !chosen(s.Name, names) })
 	for _, s := range services {

@@ -64,7 +64,7 @@ func (w *drainWait) update(l api.List[api.Service], now time.Time) (text string,
 }
 
 // waitDrained waits until a drained backend has neither clients nor sticky sessions left.
-func (t *talk) waitDrained(b *backEnd, uri string) error {
+func (t *talk) waitDrained(b *backendTarget, uri string) error {
 	q := url.Values{}
 	if err := t.of(b.member, q); b.member != "all" && err != nil {
 		return err

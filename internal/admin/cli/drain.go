@@ -11,7 +11,7 @@ import (
 )
 
 func newDrain(o Options) *cobra.Command {
-	var of backEnd
+	var target backendTarget
 	var deadline time.Duration
 	var wait, force bool
 	c := command(o, &cobra.Command{
@@ -43,14 +43,14 @@ sessions stay until --deadline; without one, --wait ends once they are idle for 
 		if deadline < 0 {
 			return fail(Usage, "--deadline %v: want a duration, such as 5m", deadline)
 		}
-		if err := of.validate(); err != nil {
+		if err := target.validate(); err != nil {
 			return err
 		}
-		if of.uri != "" {
-			return t.drainBackEnd(&of, deadline, force, wait)
+		if target.uri != "" {
+			return t.drainBackend(&target, deadline, force, wait)
 		}
-		noteMember(t, of.member)
-		m, err := t.member(of.member)
+		noteMember(t, target.member)
+		m, err := t.member(target.member)
 		if err != nil {
 			return err
 		}
@@ -77,8 +77,8 @@ sessions stay until --deadline; without one, --wait ends once they are idle for 
 	f.DurationVar(&deadline, "deadline", 0, "close the remaining sessions within this `duration`; 0 leaves them open")
 	f.BoolVar(&wait, "wait", false, "wait until no session is left; with kz:drain.mode finish, at most until just after the deadline")
 	f.BoolVar(&force, "force", false, "drain even the last member or backend that accepts clients")
-	c.memberFlag(&of.member, "`member` to drain (default: the local one); with --backend: apply to this member only, or all")
-	c.backEndFlags(&of, "drain the backend with this `URI`, as written in the configuration or the Command Center")
+	c.memberFlag(&target.member, "`member` to drain (default: the local one); with --backend: apply to this member only, or all")
+	c.backendFlags(&target, "drain the backend with this `URI`, as written in the configuration or the Command Center")
 	return c.Command
 }
 
@@ -130,27 +130,27 @@ func (g *gateway) memberNow(id string) (*api.Member, error) {
 }
 
 func newUndrain(o Options) *cobra.Command {
-	var of backEnd
+	var target backendTarget
 	c := command(o, &cobra.Command{
 		Use:   "undrain",
 		Short: "Put a drained member or backend back into service",
 		Args:  cobra.NoArgs,
 	}, func(t *talk, _ []string) error {
-		if err := of.validate(); err != nil {
+		if err := target.validate(); err != nil {
 			return err
 		}
-		if of.uri != "" {
-			_, err := t.changeBackEnd(&of, "undrain", backEndChange{})
+		if target.uri != "" {
+			_, err := t.changeBackend(&target, "undrain", backendChange{})
 			return err
 		}
-		noteMember(t, of.member)
-		m, err := t.member(of.member)
+		noteMember(t, target.member)
+		m, err := t.member(target.member)
 		if err != nil {
 			return err
 		}
 		return t.do(http.MethodPost, "members/"+url.PathEscape(m.ID)+"/undrain", nil, nil)
 	})
-	c.memberFlag(&of.member, "`member` to undrain (default: the local one); with --backend: apply to this member only, or all")
-	c.backEndFlags(&of, "undrain the backend with this `URI`")
+	c.memberFlag(&target.member, "`member` to undrain (default: the local one); with --backend: apply to this member only, or all")
+	c.backendFlags(&target, "undrain the backend with this `URI`")
 	return c.Command
 }

@@ -14,18 +14,18 @@ import (
 // An inventory is a member's state before a binary upgrade, for checking afterwards that nothing was lost.
 type inventory struct {
 	members  []api.Member // members that it has a link to
-	services map[string]conversations
+	services map[string]sessionCounts
 	open     int // number of open sessions
 	last     int // ID of the newest session
 }
 
-// conversations counts the open and ended sessions of one service.
-type conversations struct{ open, ended uint64 }
+// sessionCounts counts the open and ended sessions of one service.
+type sessionCounts struct{ open, ended uint64 }
 
 // inventory fetches the member's inventory. It reads the counters first, so that a session that ends meanwhile is later
 // counted as ended and not as lost.
 func (t *talk) inventory() (i inventory, err error) {
-	i.services, err = t.conversations()
+	i.services, err = t.sessionCounts()
 	if err != nil {
 		return i, err
 	}
@@ -51,18 +51,18 @@ func (t *talk) latest(filter string) (api.SessionPage, error) {
 	return get[api.SessionPage](t.gateway, "sessions", url.Values{"member": {"self"}, "filter": {"transport!=http", filter}, "sort": {"-id"}, "limit": {"1"}})
 }
 
-func (t *talk) conversations() (map[string]conversations, error) {
+func (t *talk) sessionCounts() (map[string]sessionCounts, error) {
 	l, err := get[api.List[api.Service]](t.gateway, "services", url.Values{"member": {"self"}})
-	all := make(map[string]conversations)
+	all := make(map[string]sessionCounts)
 	for _, s := range l.Items {
 		open := s.Sessions.Total() - s.Sessions.HTTP
-		all[s.Name] = conversations{open, s.Opened.Total() - s.Opened.HTTP - open}
+		all[s.Name] = sessionCounts{open, s.Opened.Total() - s.Opened.HTTP - open}
 	}
 	return all, err
 }
 
-// complete checks that every session in before survived the reload or ended normally.
-func (t *talk) complete(before *inventory, v api.Reload) error {
+// checkNoneLost checks that every session in before survived the reload or ended normally.
+func (t *talk) checkNoneLost(before *inventory, v api.Reload) error {
 	for attempt := 1; ; attempt++ {
 		lost, err := t.lost(before, v)
 		switch {
@@ -85,7 +85,7 @@ func (t *talk) lost(before *inventory, v api.Reload) (int, error) {
 	if err != nil {
 		return 0, err
 	}
-	now, err := t.conversations()
+	now, err := t.sessionCounts()
 	lost := before.open - p.Matched
 	for reason, closed := range v.Closed {
 		if reason != api.NotTakenOver {
@@ -102,8 +102,8 @@ func (t *talk) lost(before *inventory, v api.Reload) (int, error) {
 	return max(lost, v.Closed[api.NotTakenOver]), err // the member counts sessions that were not taken over as ended
 }
 
-// away returns the members that accept connections but have no link to this one, except those that left or are paused.
-func (t *talk) away(members []api.Member) (names []string) {
+// unlinkedMembers returns the members that accept connections but have no link to this one, except those that left or are paused.
+func (t *talk) unlinkedMembers(members []api.Member) (names []string) {
 	c, err := get[api.Cluster](t.gateway, "cluster", nil)
 	for _, m := range members {
 		present := func(now api.Member) bool {

@@ -88,7 +88,7 @@ func TestUpgradeMissesWhatWasLost(t *testing.T) {
 			}
 			client.Transport = c.after
 			said := ""
-			if err := k.complete(&before, api.Reload{Closed: map[string]int{"TLS 1.2": c.closed, api.NotTakenOver: c.dropped}}); err != nil {
+			if err := k.checkNoneLost(&before, api.Reload{Closed: map[string]int{"TLS 1.2": c.closed, api.NotTakenOver: c.dropped}}); err != nil {
 				said = err.Error()
 			} else {
 				self := &local{api.Member{ID: "self", Process: &api.Process{PID: os.Getpid()}}}

@@ -23,9 +23,9 @@ const normalClosure = 1000
 const maxKickBatch = 4000
 
 type kickFlags struct {
-	yes        bool
-	most, rate int
-	code       uint16
+	yes         bool
+	limit, rate int
+	code        uint16
 }
 
 func newKick(o Options) *cobra.Command {
@@ -48,8 +48,8 @@ Many clients stay away after the default close code. To have them reconnect, a f
 			filters = []string{"id=" + filters[0]}
 		}
 		switch {
-		case k.most < 0:
-			return fail(Usage, "--max %d: want 0 or more", k.most)
+		case k.limit < 0:
+			return fail(Usage, "--max %d: want 0 or more", k.limit)
 		case k.rate < 0:
 			return fail(Usage, "--rate %d: want 0 or more", k.rate)
 		case !wsproto.Code(k.code).Sendable():
@@ -66,7 +66,7 @@ Many clients stay away after the default close code. To have them reconnect, a f
 	})
 	f := c.Flags()
 	f.BoolVarP(&k.yes, "yes", "y", false, "skip the confirmation")
-	f.IntVar(&k.most, "max", 0, "maximum `number` of sessions to close; 0 closes all")
+	f.IntVar(&k.limit, "max", 0, "maximum `number` of sessions to close; 0 closes all")
 	f.Uint16Var(&k.code, "code", normalClosure, "close `code` for WebSockets; 1012 asks clients to reconnect")
 	f.IntVar(&k.rate, "rate", 0, "`number` of sessions to close per second; 0 closes them at once")
 	c.memberFlag(&member, "only sessions of this `member`")
@@ -81,8 +81,8 @@ func (t *talk) kick(filters []string, k kickFlags) error {
 	}
 	t.missing(page.Missing)
 	n := page.Matched
-	if k.most > 0 {
-		n = min(n, k.most)
+	if k.limit > 0 {
+		n = min(n, k.limit)
 	}
 	switch {
 	case n == 0:

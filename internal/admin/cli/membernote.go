@@ -11,8 +11,8 @@ import (
 	"github.com/kzfast/kzfast/internal/admin/api"
 )
 
-// notePatience limits how long a slow member can delay a command while noteMember queries it.
-const notePatience = 500 * time.Millisecond
+// noteTimeout limits how long a slow member can delay a command while noteMember queries it.
+const noteTimeout = 500 * time.Millisecond
 
 // noteMember is for commands that act on a single member. If the operator could have meant another one, it prints to
 // standard error which member is responding. member is the value of --member.
@@ -52,7 +52,7 @@ func isAmbiguous(t *talk, self api.Member, hasPeers bool) bool {
 
 // sharesConfig reports whether another member on the host of self runs the same file. Either may then have the socket.
 func (g *gateway) sharesConfig(self api.Member) bool {
-	ctx, cancel := context.WithTimeout(g.ctx, notePatience)
+	ctx, cancel := context.WithTimeout(g.ctx, noteTimeout)
 	defer cancel()
 	hurried := *g
 	hurried.ctx = ctx

@@ -18,12 +18,12 @@ import (
 )
 
 // view hands the profile to pprof, which prints a report or serves its web interface until the process ends.
-func (p *profileRequest) view(taken *profile.Profile) error {
+func (p *profileRequest) view(recorded *profile.Profile) error {
 	if _, err := os.UserConfigDir(); err != nil {
 		// The web interface does not start without a place to look for saved views, which a container may lack.
 		_ = os.Setenv("HOME", os.DevNull)
 	}
-	if err := driver.PProf(&driver.Options{Flagset: p.newPprofFlags(takenSource), Fetch: fetcher{taken}}); err != nil {
+	if err := driver.PProf(&driver.Options{Flagset: p.newPprofFlags(recordedSource), Fetch: fetcher{recorded}}); err != nil {
 		return fail(No, "pprof: %v", err)
 	}
 	return nil
@@ -89,17 +89,17 @@ func (p *profileRequest) viewFlags() []string {
 	return append(flags, "-http="+cmp.Or(p.address, "127.0.0.1:"))
 }
 
-// takenSource is pprof's name for the profile in memory.
-const takenSource = "kzfast:profile"
+// recordedSource is pprof's name for the profile in memory.
+const recordedSource = "kzfast:profile"
 
 // A fetcher gives pprof the recorded profile, and the file of a -diff_base, whose member totals it labels as the base.
 // It leaves URLs and errors to pprof.
-type fetcher struct{ taken *profile.Profile }
+type fetcher struct{ recorded *profile.Profile }
 
 // Fetch implements [driver.Fetcher].
 func (f fetcher) Fetch(source string, _, _ time.Duration) (*profile.Profile, string, error) {
-	if source == takenSource {
-		return f.taken, "", nil
+	if source == recordedSource {
+		return f.recorded, "", nil
 	}
 	return readBase(source), "", nil
 }

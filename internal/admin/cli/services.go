@@ -29,7 +29,7 @@ If no gateway is running, print the configuration options, like 'kzfast types'.`
 	}, func(t *talk, names []string) error {
 		return show(t, "services", nil, func(l api.List[api.Service]) error {
 			if backEnds {
-				return t.printBackEnds(l, names)
+				return t.printBackends(l, names)
 			}
 			out := &table{titles: []string{"SERVICE", "TYPE", "STATE", ">SESSIONS", ">OPENED", ">IN", ">OUT", ">REFUSED", ">ERRORS", "MEMBER", "ACCEPTS"}}
 			for _, s := range l.Items {

@@ -118,7 +118,7 @@ func (t *talk) upgrade(u *upgrade, m *local, binary string, watch time.Duration)
 	if hadCapabilities && !filecaps.Has(u.Program) {
 		t.note("only root can copy the file capabilities of %s, so the next start may fail; list them with 'getcap %[1]s', and grant them with 'sudo setcap CAPABILITIES %s'", u.Before, u.Program)
 	}
-	if err := t.complete(&before, u.Reload); err != nil && t.ctx.Err() == nil {
+	if err := t.checkNoneLost(&before, u.Reload); err != nil && t.ctx.Err() == nil {
 		return t.goBack(u, m, err.Error())
 	}
 	if why := t.watch(u, m, before.members, watch); why != "" {
@@ -172,7 +172,7 @@ func (t *talk) watch(u *upgrade, m *local, others []api.Member, during time.Dura
 	began, _ := t.errors()
 	faults, together := 0, time.Now()
 	for end := time.Now().Add(during); ; {
-		err, away := t.well(m), t.away(others)
+		err, away := t.well(m), t.unlinkedMembers(others)
 		if faults++; err == nil {
 			faults = 0
 		}

@@ -16,7 +16,7 @@ type KeptSeries struct {
 	Placement Placement
 }
 
-func (v *series) keep(m *Metric) KeptSeries {
+func (v *series) snapshot(m *Metric) KeptSeries {
 	return KeptSeries{Metric: m.Name, Labels: slices.Clone(v.labels), Value: v.value, Counts: slices.Clone(v.counts), Sum: v.sum}
 }
 
@@ -30,7 +30,7 @@ func Read(sources ...Source) (list []KeptSeries) {
 	for _, m := range All {
 		for _, v := range s.series[m] {
 			if m.Type != Gauge && !m.transient {
-				list = append(list, v.keep(m))
+				list = append(list, v.snapshot(m))
 			}
 		}
 	}
@@ -79,7 +79,7 @@ func (b *Baseline) Next(before []KeptSeries, sources ...Source) *Baseline {
 		}
 		v := live.series[s.metric][keyOf(k.Labels)]
 		if v != nil {
-			s.less(v)
+			s.subtract(v)
 		}
 		switch {
 		case s.series().isZero():
@@ -119,8 +119,8 @@ func (k *KeptSeries) fits(m *Metric) bool {
 	return m != nil && m.Type != Gauge && len(m.Labels) == len(k.Labels)
 }
 
-// less subtracts v from k, without going below 0.
-func (k *KeptSeries) less(v *series) {
+// subtract subtracts v from k, without going below 0.
+func (k *KeptSeries) subtract(v *series) {
 	k.Value, k.Sum = max(k.Value-v.value, 0), max(k.Sum-v.sum, 0)
 	for i := range min(len(k.Counts), len(v.counts)) {
 		k.Counts[i] -= min(k.Counts[i], v.counts[i])

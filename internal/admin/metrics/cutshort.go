@@ -9,15 +9,15 @@ import (
 	"github.com/kzfast/kzfast/internal/util/throttle"
 )
 
-// cutShort is a [promhttp.Logger] that logs failed scrapes. It logs at most one line a minute, since anybody can
+// scrapeErrorLogger is a [promhttp.Logger] that logs failed scrapes. It logs at most one line a minute, since anybody can
 // request the metrics and disconnect.
-type cutShort struct {
+type scrapeErrorLogger struct {
 	log   *slog.Logger // nil discards the lines
 	lines throttle.Throttle
 }
 
 // Println implements [promhttp.Logger].
-func (c *cutShort) Println(why ...any) {
+func (c *scrapeErrorLogger) Println(why ...any) {
 	if others, ok := c.lines.Allow("", 1, time.Minute, time.Now()); ok && c.log != nil {
 		c.log.Info("scrape failed", "reason", strings.TrimSpace(fmt.Sprintln(why...)), "others", others)
 	}

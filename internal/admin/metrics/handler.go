@@ -32,7 +32,7 @@ func Handler(c *panics.Catcher, sources ...Source) *Exporter {
 	process := prometheus.NewRegistry()
 	process.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	encode := promhttp.HandlerForTransactional(gatherer{c, sources, x.limiter, process}, promhttp.HandlerOpts{
-		EnableOpenMetrics: true, MaxRequestsInFlight: 4, ErrorHandling: promhttp.HTTPErrorOnError, ErrorLog: &cutShort{log: c.Logger},
+		EnableOpenMetrics: true, MaxRequestsInFlight: 4, ErrorHandling: promhttp.HTTPErrorOnError, ErrorLog: &scrapeErrorLogger{log: c.Logger},
 		DisableCompression: true, // so that slicedWriter comes before the compressor
 	})
 	compress, err := gzhttp.NewWrapper(gzhttp.EnableZstd(false))
@@ -45,8 +45,8 @@ func Handler(c *panics.Catcher, sources ...Source) *Exporter {
 	return x
 }
 
-// Keep returns the counters and histograms for a snapshot.
-func (x *Exporter) Keep() []KeptSeries { return x.limiter.keep(Read(x.sources...)) }
+// Snapshot returns the counters and histograms for a snapshot.
+func (x *Exporter) Snapshot() []KeptSeries { return x.limiter.snapshot(Read(x.sources...)) }
 
 // Restore makes x export each series as the previous process did: under its own labels, or within "other". It must be
 // called before the first scrape. The values themselves are restored by a [Baseline].

@@ -129,8 +129,8 @@ func (r *roster) sumExcess(s *scrape) {
 	s.seriesOf(r.metric)[keyOf(other.labels)] = other
 }
 
-// keep sets the Placement of each series in a snapshot, and appends the sums of the excess series that have ended.
-func (l *limiter) keep(list []KeptSeries) []KeptSeries {
+// snapshot sets the Placement of each series in a snapshot, and appends the sums of the excess series that have ended.
+func (l *limiter) snapshot(list []KeptSeries) []KeptSeries {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	metrics := metricsByName()
@@ -146,7 +146,7 @@ func (l *limiter) keep(list []KeptSeries) []KeptSeries {
 	}
 	for _, m := range All {
 		if r := l.metrics[m]; r != nil && !m.transient && !r.ended.isZero() {
-			list = append(list, r.ended.keep(m))
+			list = append(list, r.ended.snapshot(m))
 		}
 	}
 	return list

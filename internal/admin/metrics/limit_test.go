@@ -98,7 +98,7 @@ func TestSeriesKeepTheirPlaceInAnUpgrade(t *testing.T) {
 	c.remove(100, 150)
 	m.wantIncrease(h, "the end of some excess", 0)
 	for i := range 3 {
-		before := h.Keep()
+		before := h.Snapshot()
 		c = tenants{}
 		c.count(150, numTenants, 0)
 		h = Handler(new(panics.Catcher), c.measure, new(Baseline).Next(before, c.measure).Measure)

@@ -54,7 +54,7 @@ func (v *series) isZero() bool {
 
 func (s *scrape) at(m *Metric, labels []string) *series {
 	s.slicer.Step()
-	labels = legible(labels)
+	labels = toValidUTF8(labels)
 	of := s.seriesOf(m)
 	switch v := s.find(of, labels); {
 	case v != nil:
@@ -86,9 +86,9 @@ func (s *scrape) insert(m *Metric, key string, labels []string) *series {
 	return v
 }
 
-// legible replaces invalid UTF-8 in labels. Prometheus rejects it, and labels such as the names in certificates come
+// toValidUTF8 replaces invalid UTF-8 in labels. Prometheus rejects it, and labels such as the names in certificates come
 // from outside.
-func legible(labels []string) []string {
+func toValidUTF8(labels []string) []string {
 	if !slices.ContainsFunc(labels, func(l string) bool { return !utf8.ValidString(l) }) {
 		return labels
 	}

@@ -56,8 +56,8 @@ func NewScan(v url.Values, now time.Time) (s *Scan, err error) {
 	return s, nil
 }
 
-// maxLooks bounds the sessions examined for one page, so that a filter with few matches still gets a timely response.
-const maxLooks = 50_000
+// maxExamined bounds the sessions examined for one page, so that a filter with few matches still gets a timely response.
+const maxExamined = 50_000
 
 // Add adds a session to the page if it matches, and reports whether the scan should continue.
 func (s *Scan) Add(session *api.Session) bool {
@@ -66,7 +66,7 @@ func (s *Scan) Add(session *api.Session) bool {
 		p.Matched++
 		p.Items = append(p.Items, *session)
 	}
-	return p.Matched < s.limit && p.Total < maxLooks
+	return p.Matched < s.limit && p.Total < maxExamined
 }
 
 // String encodes c as the opaque cursor that clients send to get the next page.

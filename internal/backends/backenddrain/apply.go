@@ -50,11 +50,11 @@ func (m match) isRelayed() bool {
 
 func (m match) connections() (n int) {
 	if !m.addr.IsValid() {
-		return int(m.Figures().Connections)
+		return int(m.Summary().Connections)
 	}
 	n = m.Relayed()[m.addr].Clients
 	for _, e := range m.endpoints() {
-		n += int(e.Figures().Connections)
+		n += int(e.Summary().Connections)
 	}
 	return n
 }

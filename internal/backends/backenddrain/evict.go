@@ -55,9 +55,9 @@ func (d *Drains) evict(ctx context.Context, a *activeDrain, until time.Time) {
 // hasUnlisted reports whether the backend has connections that none of its addresses counts, such as those through
 // another member. They may lead to any address.
 func (m match) hasUnlisted() bool {
-	n := m.Figures().Connections
+	n := m.Summary().Connections
 	for _, e := range (match{Backend: m.Backend}).endpoints() {
-		n -= e.Figures().Connections
+		n -= e.Summary().Connections
 	}
 	return n > 0
 }

@@ -48,8 +48,8 @@ func (r *Relays) Serve(c *cluster.Cluster, e *engine.Engine) {
 	})
 }
 
-// Carried returns the number of connections that this member relays for others.
-func (r *Relays) Carried() int { return int(r.links.Load()) }
+// RelayedConns returns the number of connections that this member relays for others.
+func (r *Relays) RelayedConns() int { return int(r.links.Load()) }
 
 // Finish waits until the other members have closed their links, or until the deadline.
 func (r *Relays) Finish(ctx context.Context, deadline time.Time) {

@@ -102,7 +102,7 @@ func TestLinkCarriesBothDirectionsToTheirEnd(t *testing.T) {
 	}
 	conn.Close()
 	testkit.Eventually(t, "the link is released", func() bool {
-		return s.State.links.Load() == 0 && s.Pool.Backends()[0].Figures().Connections == 0
+		return s.State.links.Load() == 0 && s.Pool.Backends()[0].Summary().Connections == 0
 	})
 }
 

@@ -36,8 +36,8 @@ func (r *Relays) Snapshot(loop *engine.Loop, p session.Passage) (list []LinkSnap
 
 func (k *link) snapshot(p session.Passage) (s LinkSnapshot, ok bool) {
 	s = LinkSnapshot{MemberEOF: k.member.SawEOF, BackendEOF: k.backend.SawEOF, Spliced: k.state == spliced, Key: string(k.request.key), Addr: k.request.addr}
-	if s.Backend, ok = p.Keep(k.backend.Conn.(session.Transport)); ok {
-		s.Member, ok = p.Keep(k.member.Conn.(session.Transport))
+	if s.Backend, ok = p.Save(k.backend.Conn.(session.Transport)); ok {
+		s.Member, ok = p.Save(k.member.Conn.(session.Transport))
 	}
 	return s, ok
 }

@@ -69,7 +69,7 @@ func (d *Dialer) resolve(c *conf.Service, to conf.URI) []netip.AddrPort {
 	if fixed, ok := fixedAddrs(u); ok {
 		return fixed
 	}
-	ctx, cancel := runclock.WithTimeout(d.Tasks.Ctx, resolver.Patience)
+	ctx, cancel := runclock.WithTimeout(d.Tasks.Ctx, resolver.NewNameTimeout)
 	defer cancel()
 	addrs, _ := d.Names.Lookup(ctx, u.Host) // Without addresses, the client gets an error.
 	return withPort(addrs, u.Port)

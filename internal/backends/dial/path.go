@@ -69,8 +69,8 @@ func (d *Dialer) configOf(c *conf.Service, o conf.TLSOptions) (*tls.Config, erro
 	return t, d.Stores.OpenTrust()
 }
 
-// named returns a copy of config with host as the server name.
-func named(config *tls.Config, host string) *tls.Config {
+// withServerName returns a copy of config with host as the server name.
+func withServerName(config *tls.Config, host string) *tls.Config {
 	c := config.Clone()
 	c.ServerName = host
 	return c

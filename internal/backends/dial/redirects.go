@@ -34,8 +34,8 @@ func responderFirst(addrs []netip.AddrPort, responder netip.AddrPort) []netip.Ad
 	return slices.Concat(addrs[i:], addrs[:i])
 }
 
-// Elsewhere returns a blocking function that dials the host to which an HTTP backend of c has redirected.
-func (d *Dialer) Elsewhere(c *conf.Service) func(context.Context, string, bool) (net.Conn, error) {
+// RedirectDialer returns a blocking function that dials the host to which an HTTP backend of c has redirected.
+func (d *Dialer) RedirectDialer(c *conf.Service) func(context.Context, string, bool) (net.Conn, error) {
 	return func(ctx context.Context, address string, secure bool) (net.Conn, error) {
 		u, err := conf.ParseURI(session.Proto(secure) + "://" + address + "/")
 		if err != nil {
@@ -100,9 +100,9 @@ func socketsAt(c *conf.Service, u conf.URI) (addrs []netip.AddrPort) {
 	return addrs
 }
 
-// PageElsewhere returns the function with which an http.proxy resolves the target of a backend's redirect. The lookup
+// RedirectResolver returns the function with which an http.proxy resolves the target of a backend's redirect. The lookup
 // runs in a goroutine, and the result is posted to the worker's loop.
-func (d *Dialer) PageElsewhere(c *conf.Service) func(*session.Worker, netip.AddrPort, *url.URL, func([]netip.AddrPort, session.Path, error)) {
+func (d *Dialer) RedirectResolver(c *conf.Service) func(*session.Worker, netip.AddrPort, *url.URL, func([]netip.AddrPort, session.Path, error)) {
 	return func(w *session.Worker, responder netip.AddrPort, to *url.URL, then func([]netip.AddrPort, session.Path, error)) {
 		at := to.String()
 		d.Tasks.Go(func() {

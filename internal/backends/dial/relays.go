@@ -70,7 +70,7 @@ func (r *Relays) Path(t *balance.Target, shown bool) session.Path {
 	if known, ok := r.known.Load(at); ok {
 		return known.(*dialer.Path)
 	}
-	config := named(r.config, t.Host)
+	config := withServerName(r.config, t.Host)
 	config.ClientSessionCache = tls.NewLRUClientSessionCache(0) // a resumed session has its certificate
 	if shown {
 		r.member.ConfigureClient(config)
@@ -83,7 +83,7 @@ func (r *Relays) Path(t *balance.Target, shown bool) session.Path {
 		if err != nil {
 			down.Failed(err, 0)
 		} else {
-			down.Works()
+			down.RecordSuccess()
 		}
 	})})
 	return made.(*dialer.Path)

@@ -137,7 +137,7 @@ func newDNSRig(t *testing.T, body string, timeout time.Duration) *dnsRig {
 		DNSCommand: script, DNSTimeout: timeout, Log: r.logged.Logger(),
 	})
 	r.configure()
-	r.issuer.client.Transport = bounded{r.ca}
+	r.issuer.client.Transport = boundedTransport{r.ca}
 	r.issuer.view = dnsView{resolver: zone(func(key string) []string {
 		if calls := r.called(); key == "TXT "+recordFQDN && len(calls) > 0 && body != hidesRecord {
 			return []string{calls[len(calls)-1][3]}

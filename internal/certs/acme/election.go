@@ -50,7 +50,7 @@ func (r *replica) elect(ctx context.Context, host string) error {
 		select {
 		case <-ctx.Done():
 			return ctx.Err()
-		case <-time.After(askAgain):
+		case <-time.After(retryDelay):
 		}
 	}
 }

@@ -102,7 +102,7 @@ func (f *fleet) start(name, folder string, previous *Manager) *Manager {
 		m.Inherit(previous)
 	}
 	m.configure()
-	m.issuer.client.Transport = bounded{f.ca}
+	m.issuer.client.Transport = boundedTransport{f.ca}
 	f.mu.Lock()
 	for other, peer := range f.members {
 		m.Hear(other, Unheard)

@@ -46,34 +46,34 @@ func newIssuer(o *Options, s *storage, b *board) *issuer {
 	t.DialContext = (&failover.Dialer{Timeout: requestTimeout}).DialContext
 	t.TLSClientConfig = &tls.Config{RootCAs: o.Roots}
 	return &issuer{
-		o: o, storage: s, board: b, client: &http.Client{Transport: bounded{t}, Timeout: requestTimeout},
+		o: o, storage: s, board: b, client: &http.Client{Transport: boundedTransport{t}, Timeout: requestTimeout},
 		slots:   make(chan struct{}, maxIssuing),
 		command: newCommand(o.DNSCommand, o.dnsTimeout(), s.replica.log), view: newDNSView(o.DNSResolver),
 	}
 }
 
-// maxAnswer is the most bytes read from a response. acmez reads a whole response into memory, and the directory URL
+// maxResponseBytes is the most bytes read from a response. acmez reads a whole response into memory, and the directory URL
 // could lead anywhere.
-const maxAnswer = 1 << 20
+const maxResponseBytes = 1 << 20
 
-// A bounded transport truncates responses to maxAnswer bytes, and lets the request's attempt observe each response.
-type bounded struct{ http.RoundTripper }
+// A boundedTransport transport truncates responses to maxResponseBytes bytes, and lets the request's attempt observe each response.
+type boundedTransport struct{ http.RoundTripper }
 
 // RoundTrip implements [http.RoundTripper].
-func (b bounded) RoundTrip(r *http.Request) (*http.Response, error) {
+func (b boundedTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	a, err := b.RoundTripper.RoundTrip(r)
 	if err == nil {
 		attemptOf(r.Context()).observe(a)
 		a.Body = struct {
 			io.Reader
 			io.Closer
-		}{io.LimitReader(a.Body, maxAnswer), a.Body}
+		}{io.LimitReader(a.Body, maxResponseBytes), a.Body}
 	}
 	return a, err
 }
 
 // CloseIdleConnections is called by [http.Client.CloseIdleConnections].
-func (b bounded) CloseIdleConnections() {
+func (b boundedTransport) CloseIdleConnections() {
 	(&http.Client{Transport: b.RoundTripper}).CloseIdleConnections()
 }
 
@@ -113,7 +113,7 @@ func (i *issuer) obtain(ctx context.Context, client *acmez.Client, csr *x509.Cer
 	if err != nil {
 		return none, err
 	}
-	order.CSR, order.Replaces = finalizingCSR{order.CSR}, i.before(ctx, client.Client, csr)
+	order.CSR, order.Replaces = finalizingCSR{order.CSR}, i.previousCertificate(ctx, client.Client, csr)
 	chains, err := client.ObtainCertificate(ctx, order)
 	a := attemptOf(ctx)
 	if p := (acme.Problem{}); order.Replaces != nil && errors.As(err, &p) && p.Type != acme.ProblemTypeRateLimited && a.presented == "" && a.retryAfter.IsZero() {
@@ -139,9 +139,9 @@ func (i *issuer) newClient() *acme.Client {
 	return &acme.Client{Directory: i.o.Directory, HTTPClient: i.client, UserAgent: "kzfast"}
 }
 
-// before returns the certificate that the new one replaces, or nil. CAs may exempt an order that names its predecessor
+// previousCertificate returns the certificate that the new one replaces, or nil. CAs may exempt an order that names its predecessor
 // from their rate limits (RFC 9773 §5).
-func (i *issuer) before(ctx context.Context, c *acme.Client, r *x509.CertificateRequest) *x509.Certificate {
+func (i *issuer) previousCertificate(ctx context.Context, c *acme.Client, r *x509.CertificateRequest) *x509.Certificate {
 	if d, err := c.GetDirectory(ctx); err != nil || d.RenewalInfo == "" || len(r.DNSNames) != 1 {
 		return nil
 	}
@@ -177,7 +177,7 @@ func (i *issuer) login(ctx context.Context, c *acme.Client) (acme.Account, error
 		if p := (acme.Problem{}); err == nil || !errors.As(err, &p) || p.Type != acme.ProblemTypeAccountDoesNotExist {
 			return known, err
 		}
-		if err := a.SetExternalAccountBinding(ctx, c, acme.EAB{KeyID: i.o.Account, MACKey: forURLs(i.o.AccountKey)}); err != nil {
+		if err := a.SetExternalAccountBinding(ctx, c, acme.EAB{KeyID: i.o.Account, MACKey: toBase64URL(i.o.AccountKey)}); err != nil {
 			return a, err
 		}
 	}
@@ -189,14 +189,14 @@ func (o *Options) CheckAccount() error {
 	if o.Account == "" || o.AccountKey == "" {
 		return errors.New("both must be set")
 	}
-	if _, err := base64.RawURLEncoding.DecodeString(forURLs(o.AccountKey)); err != nil {
+	if _, err := base64.RawURLEncoding.DecodeString(toBase64URL(o.AccountKey)); err != nil {
 		return errors.New("the key is not in base64")
 	}
 	return nil
 }
 
-// forURLs converts any variant of base64 to unpadded base64url.
-func forURLs(text string) string {
+// toBase64URL converts any variant of base64 to unpadded base64url.
+func toBase64URL(text string) string {
 	return strings.NewReplacer("+", "-", "/", "_", "=", "").Replace(strings.TrimSpace(text))
 }
 

@@ -85,7 +85,7 @@ func TestNoAuthority(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer a.Body.Close()
-	if n, err := io.Copy(io.Discard, a.Body); n != maxAnswer || err != nil {
+	if n, err := io.Copy(io.Discard, a.Body); n != maxResponseBytes || err != nil {
 		t.Errorf("%d bytes of an endless answer, %v", n, err)
 	}
 }

@@ -8,8 +8,8 @@ import (
 )
 
 const (
-	// askAgain is the delay before retrying a member that has not responded, or is ordering a certificate.
-	askAgain = time.Second
+	// retryDelay is the delay before retrying a member that has not responded, or is ordering a certificate.
+	retryDelay = time.Second
 	// discovery is how long a member that starts alone waits to find other members.
 	discovery = 3 * time.Second
 )
@@ -43,7 +43,7 @@ func (r *replica) follow(ctx context.Context) {
 		}
 		var again <-chan time.Time
 		if !complete {
-			again = time.After(askAgain)
+			again = time.After(retryDelay)
 		}
 		select {
 		case <-ctx.Done():

@@ -27,7 +27,7 @@ func (s *storage) lockFile(ctx context.Context, name string) error {
 		select {
 		case <-ctx.Done():
 			return ctx.Err()
-		case <-time.After(askAgain):
+		case <-time.After(retryDelay):
 		}
 	}
 	return s.FileStorage.Lock(ctx, name)
@@ -80,7 +80,7 @@ func (s *storage) removeDamagedLock(ctx context.Context, name string) error {
 		select {
 		case <-ctx.Done():
 			return ctx.Err()
-		case <-time.After(askAgain):
+		case <-time.After(retryDelay):
 		}
 		text, err := s.Load(ctx, key)
 		isDamaged = err == nil && bytes.Equal(text, first)

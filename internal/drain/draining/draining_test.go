@@ -48,7 +48,7 @@ func TestOnlyRepeatedRecentProbesAreRegular(t *testing.T) {
 		if restored.Restore(p.Snapshot()); !restored.IsPolled() {
 			t.Error("a probe every 30 s does not count")
 		}
-		if time.Sleep(probeWindow); p.IsPolled() {
+		if time.Sleep(readinessWindow); p.IsPolled() {
 			t.Error("probes that have stopped still count")
 		}
 	})

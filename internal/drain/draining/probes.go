@@ -8,11 +8,11 @@ import (
 )
 
 const (
-	// probeWindow is how long a readiness probe is remembered. It covers two probes at 30 s, the longest common interval
+	// readinessWindow is how long a readiness probe is remembered. It covers two probes at 30 s, the longest common interval
 	// of load balancers.
-	probeWindow = 65 * time.Second
+	readinessWindow = 65 * time.Second
 	// maxInterval is the longest pause between two probes that counts as polling.
-	maxInterval = probeWindow / 2
+	maxInterval = readinessWindow / 2
 	// maxPollers bounds the addresses that are tracked, because probes are not authenticated.
 	maxPollers = 256
 	// checkTime is a margin that is added to polling intervals, for the duration of a health check and for jitter.
@@ -64,7 +64,7 @@ func (p *Probes) track(from netip.Addr, state poller) {
 		p.pollers = make(map[netip.Addr]poller)
 	}
 	if _, ok := p.pollers[from]; !ok {
-		maps.DeleteFunc(p.pollers, func(_ netip.Addr, other poller) bool { return time.Since(other.latest) > probeWindow })
+		maps.DeleteFunc(p.pollers, func(_ netip.Addr, other poller) bool { return time.Since(other.latest) > readinessWindow })
 		if len(p.pollers) >= maxPollers {
 			return
 		}
@@ -76,7 +76,7 @@ func (p *Probes) track(from netip.Addr, state poller) {
 // a script that waits for the start, does not count.
 func (p *Probes) IsPolled() bool {
 	previous, _ := p.Snapshot()
-	return time.Since(time.Unix(0, previous)) < probeWindow
+	return time.Since(time.Unix(0, previous)) < readinessWindow
 }
 
 // TimeToNotice returns how long the slowest load balancer needs to mark this gateway as down, if that takes threshold

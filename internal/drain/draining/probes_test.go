@@ -71,7 +71,7 @@ func TestPollersAreBounded(t *testing.T) {
 		if p.Record(address(0)); len(p.pollers) != maxPollers || p.TimeToNotice(3) != 16*time.Second {
 			t.Errorf("%d pollers, and %v to notice", len(p.pollers), p.TimeToNotice(3))
 		}
-		time.Sleep(2 * probeWindow)
+		time.Sleep(2 * readinessWindow)
 		if p.Record(address(2 * maxPollers)); len(p.pollers) != 1 {
 			t.Errorf("%d pollers are left, want the new one", len(p.pollers))
 		}

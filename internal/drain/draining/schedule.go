@@ -30,9 +30,9 @@ func NewSchedule(deadline time.Time, open int) Schedule {
 	return Schedule{deadline: deadline, half: half, minBatch: divideUp(open, max(int(half/Interval), 1))}
 }
 
-// Batch returns how many clients to disconnect per [Interval]. takers is the number of other members that accept
+// Batch returns how many clients to disconnect per [Interval]. peers is the number of other members that accept
 // clients. The result exceeds their usual rate if the drain would otherwise need more than half of its time.
-func (s Schedule) Batch(takers int) int { return max(s.minBatch, Batch*takers) }
+func (s Schedule) Batch(peers int) int { return max(s.minBatch, Batch*peers) }
 
 // Longest returns the maximum time that closing the given number of open sessions takes, at the minimum batch size.
 func (s Schedule) Longest(open int) time.Duration {
@@ -41,15 +41,15 @@ func (s Schedule) Longest(open int) time.Duration {
 
 // MustClose reports whether the drain has to start closing sessions now to meet its deadline, given the number of open
 // sessions and the number that it closes per [Interval].
-func (s Schedule) MustClose(open, batch int) bool { return s.spare(open, batch) <= closeLead }
+func (s Schedule) MustClose(open, batch int) bool { return s.slack(open, batch) <= closeLead }
 
 // MustMove reports whether the drain has to ask clients now to reconnect to another member, given the number of open
 // sessions and the number that it asks per [Interval]. It reserves up to 10 s before the deadline for reconnecting.
 func (s Schedule) MustMove(open, batch int) bool {
-	return s.spare(open, batch) <= min(moveLead, s.half)
+	return s.slack(open, batch) <= min(moveLead, s.half)
 }
 
-func (s Schedule) spare(open, batch int) time.Duration {
+func (s Schedule) slack(open, batch int) time.Duration {
 	return time.Until(s.deadline) - time.Duration(divideUp(open, batch))*Interval
 }
 

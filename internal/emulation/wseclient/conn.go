@@ -38,10 +38,10 @@ type Conn struct {
 	reached              bool       // see WasReached
 	polls                bool       // a proxy buffers streaming responses, so the downstream long-polls
 
-	dec     wse.Decoder
-	heardAt uint32        // the tick of the latest bytes on the downstream
-	isHeld  bool          // the downstream is not read, so its silence means nothing
-	idle    time.Duration // the idle timeout that the backend has announced; 0 for none
+	dec          wse.Decoder
+	lastReadTick uint32        // the tick of the latest bytes on the downstream
+	isHeld       bool          // the downstream is not read, so its silence means nothing
+	idle         time.Duration // the idle timeout that the backend has announced; 0 for none
 
 	message session.Assembler // an incomplete message for the backend
 	out     *buffers.Buffer   // frames for the next upstream request; nil for none
@@ -90,8 +90,8 @@ func (e *Conn) head(method, target string, n int64, fields ...string) []byte {
 }
 
 // created starts the session, given the body of the response to the create request.
-func (e *Conn) created(content []byte) (err error) {
-	if e.upTarget, e.downTarget, err = wse.ParseCreated(string(content)); err != nil {
+func (e *Conn) created(body []byte) (err error) {
+	if e.upTarget, e.downTarget, err = wse.ParseCreated(string(body)); err != nil {
 		return err
 	}
 	e.down = e.askDown(nil)
@@ -108,7 +108,7 @@ func (e *Conn) redirected(r *http1.Response) bool {
 		return false
 	}
 	to = strings.Replace(to, string(wse.AppendCreateSuffix(nil, wse.BinaryMixed)), "", 1)
-	e.leave(session.Transport.Close)
+	e.closeConns(session.Transport.Close)
 	e.Redirected(e.Worker(), e.to.Addr, to, func(to session.DialInfo, next *session.Dialing) {
 		switch {
 		case e.State == session.StateEnded:
@@ -134,7 +134,7 @@ func (e *Conn) Pause() {
 func (e *Conn) Resume() {
 	e.Resumes()
 	if e.isHeld {
-		e.isHeld, e.heardAt = false, e.Worker().Ticks()
+		e.isHeld, e.lastReadTick = false, e.Worker().Ticks()
 	}
 	if e.down != nil {
 		e.down.t.Resume()
@@ -147,7 +147,7 @@ func (e *Conn) Kind() session.Kind                           { return session.Ki
 func (e *Conn) Connection() session.Transport                { return nil }
 func (e *Conn) Served() any                                  { return e.recv.Pair() }
 func (e *Conn) Describe(*session.About)                      {}
-func (e *Conn) HasBacklog() bool                             { return e.Over() }
+func (e *Conn) HasBacklog() bool                             { return e.Congested() }
 func (e *Conn) IsWaiting() bool                              { return false }
 func (e *Conn) Reassign(*session.Route, session.ClaimHolder) {}
 func (e *Conn) Evict()                                       { e.Abort() }
@@ -187,13 +187,13 @@ func (e *Conn) Close(wsproto.Code, string) {
 	default:
 		e.Ends(session.ByServer)
 		e.State = session.StateClosing
-		e.sayClose()
+		e.sendClose()
 		e.Resume()
 	}
 }
 
-// sayClose queues CLOSE after the pending frames, and starts the close timeout.
-func (e *Conn) sayClose() {
+// sendClose queues CLOSE after the pending frames, and starts the close timeout.
+func (e *Conn) sendClose() {
 	out := e.queue(0)
 	out.B = wse.AppendClose(out.B)
 	e.awaitClose()
@@ -208,7 +208,7 @@ func (e *Conn) awaitClose() {
 	}
 	d, wasSending := w.CloseTimeout, e.isSending()
 	if e.sending > 0 {
-		d += w.AnswerTimeout
+		d += w.ResponseTimeout
 	}
 	e.stopTimer = w.Loop.After(d, func() {
 		if wasSending || e.isSending() {
@@ -224,7 +224,7 @@ func (e *Conn) isSending() bool { return e.up != nil && e.up.connected && e.up.t
 // settle closes the connections once the session has ended and no data is pending in either direction.
 func (e *Conn) settle() {
 	if e.State == session.StateEnded && e.waiting() == 0 && e.down == nil {
-		e.leave(session.Transport.Close)
+		e.closeConns(session.Transport.Close)
 	}
 }
 
@@ -237,12 +237,14 @@ func (e *Conn) Abort() {
 // end aborts the session. Its receiver is notified in the next turn of the loop.
 func (e *Conn) end(code wsproto.Code) {
 	e.State = session.StateEnded
-	e.leave(session.Transport.Abort)
+	e.closeConns(session.Transport.Abort)
 	e.Worker().Loop.Post(func() { e.finish(code, nil) })
 }
 
-// broken wraps err as a protocol error of the backend.
-func broken(err error) error { return &wsproto.CloseError{Code: wsproto.CodeProtocolError, Err: err} }
+// protocolError wraps err as a protocol error of the backend.
+func protocolError(err error) error {
+	return &wsproto.CloseError{Code: wsproto.CodeProtocolError, Err: err}
+}
 
 // fail ends the session because of a bad response to q. If the downstream has violated the protocol, the backend is
 // sent CLOSE.
@@ -252,13 +254,13 @@ func (e *Conn) fail(q *requester, err error) {
 		return
 	}
 	q.asked = ignores
-	e.sayClose()
+	e.sendClose()
 	e.finish(wsproto.CodeAbnormal, err)
 }
 
 // lose aborts the session, and reports an abnormal close to its receiver.
 func (e *Conn) lose(cause error) {
-	e.leave(session.Transport.Abort)
+	e.closeConns(session.Transport.Abort)
 	e.finish(wsproto.CodeAbnormal, cause)
 }
 
@@ -274,8 +276,8 @@ func (e *Conn) finish(code wsproto.Code, cause error) {
 	e.recv.Closed(e, code, nil)
 }
 
-// leave ends each connection by calling how, and drops pending data.
-func (e *Conn) leave(how func(session.Transport)) {
+// closeConns ends each connection by calling how, and drops pending data.
+func (e *Conn) closeConns(how func(session.Transport)) {
 	for _, q := range [...]*requester{e.up, e.down, e.next} {
 		if q != nil {
 			q.leave(how)

@@ -367,12 +367,12 @@ func TestEmulatedBackPressure(t *testing.T) {
 	r, up, down := opened(t)
 	r.e.SetHighWater(100)
 	r.says(wsproto.OpBinary, strings.Repeat("x", 90))
-	if r.e.Over() {
+	if r.e.Congested() {
 		t.Error("over too early")
 	}
 	r.content(0)
 	r.says(wsproto.OpBinary, strings.Repeat("x", 90))
-	if !r.e.Over() {
+	if !r.e.Congested() {
 		t.Error("not over")
 	}
 	up.Data([]byte(accepted))
@@ -381,7 +381,7 @@ func TestEmulatedBackPressure(t *testing.T) {
 	}
 	r.content(0)
 	up.Data([]byte(accepted))
-	if r.drained != 1 || r.e.Over() {
+	if r.drained != 1 || r.e.Congested() {
 		t.Errorf("drained %d times", r.drained)
 	}
 	r.e.Pause()

@@ -71,11 +71,13 @@ func (e *Conn) promised(r *http1.Response) {
 	e.idle = time.Duration(n) * time.Second
 }
 
-func (e *Conn) silence() time.Duration { return session.DurationOf(e.Worker().Ticks() - e.heardAt) }
+func (e *Conn) silence() time.Duration {
+	return session.DurationOf(e.Worker().Ticks() - e.lastReadTick)
+}
 
 // listen reads from the downstream, unless the conversation is paused.
 func (e *Conn) listen() {
-	e.heardAt = e.Worker().Ticks()
+	e.lastReadTick = e.Worker().Ticks()
 	if e.isHeld {
 		e.down.t.Pause()
 	} else {
@@ -88,7 +90,7 @@ func (e *Conn) listen() {
 func (e *Conn) quiet() {
 	switch {
 	case e.isHeld:
-		e.heardAt = e.Worker().Ticks()
+		e.lastReadTick = e.Worker().Ticks()
 	case !e.down.heard && !e.polls:
 		e.polls = true
 		e.next = e.askDown(nil) // has the back end end the one before, behind which this one waits
@@ -103,13 +105,13 @@ func (e *Conn) quiet() {
 
 // receive handles the frames of a downstream. It reports whether RECONNECT has ended that.
 func (e *Conn) receive(q *requester, p []byte) (ended bool, err error) {
-	e.heardAt = e.Worker().Ticks()
+	e.lastReadTick = e.Worker().Ticks()
 	var f wse.Frame
 	for q.asked == receives {
 		n, ok, err := e.dec.Next(p, &emulatedOptions, &f)
 		switch {
 		case err != nil:
-			return false, broken(err)
+			return false, protocolError(err)
 		case !ok:
 			return false, nil
 		case f.Op == wse.OpReconnect:
@@ -124,14 +126,14 @@ func (e *Conn) receive(q *requester, p []byte) (ended bool, err error) {
 func (e *Conn) frame(f *wse.Frame) {
 	switch f.Op {
 	case wse.OpPing:
-		if !e.Over() {
+		if !e.Congested() {
 			out := e.queue(0)
 			out.B = wse.AppendPong(out.B, wse.BinaryMixed)
 		}
 	case wse.OpClose:
 		if e.State == session.StateOpen {
 			e.Ends(session.ByClient)
-			e.sayClose()
+			e.sendClose()
 		}
 		e.finish(wsproto.CodeNormal, nil)
 	case wse.OpText, wse.OpBinary:
@@ -254,7 +256,7 @@ func (e *Conn) waiting() int {
 }
 
 // Over implements [session.Channel].
-func (e *Conn) Over() bool {
+func (e *Conn) Congested() bool {
 	e.high = cmp.Or(e.high, 64<<10)
 	e.full = e.full || e.waiting() > e.high
 	return e.full

@@ -55,10 +55,10 @@ func (e *Conn) ask(q *requester, what request, text []byte) *requester {
 		e.Worker().Loop.Dial(e.to, func(t session.Transport) session.Handler {
 			q.t = t
 			t.SetLimit(3 * maxEmulated)
-			t.SetTimeout(session.DialTimeout + e.Worker().AnswerTimeout)
+			t.SetTimeout(session.DialTimeout + e.Worker().ResponseTimeout)
 			return q
 		})
-		e.to = e.to.Again()
+		e.to = e.to.WithoutPacing()
 	}
 	q.asked, q.begun, q.heard = what, false, false
 	q.t.Write(text)
@@ -131,7 +131,7 @@ func (q *requester) head(r *http1.Response) error {
 	case r.Status != 200:
 		return fmt.Errorf("data request refused: %d %.64s", r.Status, r.Reason)
 	case q.asked == receives && !wse.IsDownstream(r):
-		return broken(errors.New("a downstream of another content type"))
+		return protocolError(errors.New("a downstream of another content type"))
 	case q.asked == receives:
 		q.e.promised(r)
 	}

@@ -36,10 +36,10 @@ func (t *Target[R]) locateWithoutMethod() bool {
 	t.locate()
 	_, _, isUnescaped := origin.ParseMethodPath(t.head.RawPath)
 	switch {
-	case t.traits.NoConventions, t.Place == PlaceNone && !t.hasConventions(t.head.Path):
+	case t.criteria.NoConventions, t.Endpoint == EndpointNone && !t.hasConventions(t.head.Path):
 		return false
-	case t.Place != PlaceSite:
-	case !isUnescaped || !t.siteTakesMethod(methods[name]):
+	case t.Endpoint != EndpointHandler:
+	case !isUnescaped || !t.allowsMethodOverride(methods[name]):
 		return false
 	}
 	xOrigin, _ := t.head.Header("X-Origin")
@@ -48,21 +48,21 @@ func (t *Target[R]) locateWithoutMethod() bool {
 	return true
 }
 
-// siteTakesMethod reports whether a request for an HTTP handler may use a method override. The admin interface allows
+// allowsMethodOverride reports whether a request for an HTTP handler may use a method override. The admin interface allows
 // none. A cross-origin request may not use one if the backend handles CORS, because the backend's preflight response
 // has approved only the original method.
-func (t *Target[R]) siteTakesMethod(method []byte) bool {
+func (t *Target[R]) allowsMethodOverride(method []byte) bool {
 	page := origin.Request{Origin: t.originFor(method), Host: t.Authority, Secure: t.client.IsSecure()}
-	if t.traits.IsAdmin {
+	if t.criteria.IsAdmin {
 		return false
 	}
-	return !t.traits.Origins.Open || !t.traits.Origins.Foreign(&page)
+	return !t.criteria.Origins.Open || !t.criteria.Origins.Foreign(&page)
 }
 
 // originFor returns the Origin that a browser would have sent if it had really used method. Browsers send none with a
 // same-origin GET, so a page could otherwise use DNS rebinding and a method override to write without an origin check.
 func (t *Target[R]) originFor(method []byte) []byte {
-	if t.Origin == nil && t.turnsReadIntoWrite(method) && t.traits.Origins.MayBeRebound(t.Authority, t.client.IsSecure()) {
+	if t.Origin == nil && t.turnsReadIntoWrite(method) && t.criteria.Origins.MayBeRebound(t.Authority, t.client.IsSecure()) {
 		return append([]byte("http://"), t.Authority...)
 	}
 	return t.Origin
@@ -77,8 +77,8 @@ func (t *Target[R]) turnsReadIntoWrite(method []byte) bool {
 // stays a GET.
 func (t *Target[R]) setMethod(method []byte) {
 	switch {
-	case t.Place == PlaceHandshake, t.Place == PlaceSite && string(t.head.Method) == http.MethodHead:
-	case t.Place == PlaceSite && string(method) == http.MethodHead:
+	case t.Endpoint == EndpointHandshake, t.Endpoint == EndpointHandler && string(t.head.Method) == http.MethodHead:
+	case t.Endpoint == EndpointHandler && string(method) == http.MethodHead:
 		t.Method = methods[http.MethodGet]
 	default:
 		t.Method = method
@@ -87,15 +87,15 @@ func (t *Target[R]) setMethod(method []byte) {
 
 // applyConventions decodes KAAZING's overrides in the query, the headers and the path suffix, once the route is known.
 func (t *Target[R]) applyConventions() {
-	if t.Place == PlaceEvents {
+	if t.Endpoint == EndpointEvents {
 		t.readEventsPath()
 	}
 	switch {
-	case t.traits.NoConventions:
+	case t.criteria.NoConventions:
 		t.applyBridgeOrigin()
-	case t.Place == PlaceSite && !t.traits.IsAdmin:
-		t.applyAtSite()
-	case t.Place != PlaceSite && t.Place != PlaceHandshake && t.Place != PlaceACMEChallenge && t.Place != PlaceServer:
+	case t.Endpoint == EndpointHandler && !t.criteria.IsAdmin:
+		t.applyToHandler()
+	case t.Endpoint != EndpointHandler && t.Endpoint != EndpointHandshake && t.Endpoint != EndpointACMEChallenge && t.Endpoint != EndpointServer:
 		t.applyToEmulation()
 	}
 }
@@ -103,12 +103,12 @@ func (t *Target[R]) applyConventions() {
 // applyBridgeOrigin honors X-Origin even at a service without conventions, if the gateway serves KAAZING's cross-origin
 // bridge pages. These make requests on behalf of any site, which would otherwise look like same-origin requests.
 func (t *Target[R]) applyBridgeOrigin() {
-	if t.traits.Origins.Bridged && !bytes.Equal(t.Origin, opaqueOrigin) {
+	if t.criteria.Origins.Bridged && !bytes.Equal(t.Origin, opaqueOrigin) {
 		t.XOrigin, _ = t.head.Header("X-Origin")
 	}
 }
 
-func (t *Target[R]) applyAtSite() {
+func (t *Target[R]) applyToHandler() {
 	_ = t.Params.Parse(t.head.RawQuery) // The query belongs to the application, so an invalid value is no error.
 	t.OriginParam = t.Params.Origin
 	xOrigin, has := t.head.Header("X-Origin")
@@ -119,7 +119,7 @@ func (t *Target[R]) applyAtSite() {
 	if t.Params.Method != "" && !t.hasMethodInPath() {
 		method = methods[t.Params.Method]
 	}
-	if !t.siteTakesMethod(method) {
+	if !t.allowsMethodOverride(method) {
 		if !bytes.Equal(t.Origin, opaqueOrigin) { // Another route that checks the request might otherwise take it for same-origin.
 			t.XOrigin = xOrigin
 		}
@@ -141,9 +141,9 @@ func (t *Target[R]) applyToEmulation() {
 		t.Fault = errQuery
 		return
 	}
-	if t.Place == PlaceEmulation {
+	if t.Endpoint == EndpointEmulation {
 		t.Emulated = wse.ParsePath(t.Path)
-		t.Resource = t.Path[:max(bytes.Index(t.Path, []byte("/;e/")), len(t.traits.Path))]
+		t.Resource = t.Path[:max(bytes.Index(t.Path, []byte("/;e/")), len(t.criteria.Path))]
 	}
 	_ = t.Params.Parse(t.Emulated.Params) // An invalid sequence number in the path is treated as missing.
 	_ = t.Params.Parse(t.Events.Params)
@@ -162,11 +162,11 @@ func (t *Target[R]) applyToEmulation() {
 // handshake.
 func (t *Target[R]) distrustEmbedded() {
 	head := t.head
-	if !t.traits.Forwards || t.Origin != nil || t.XOrigin != nil || !isRead(head.Method) || head.Count("X-WebSocket-Version") > 0 {
+	if !t.criteria.Forwards || t.Origin != nil || t.XOrigin != nil || !isRead(head.Method) || head.Count("X-WebSocket-Version") > 0 {
 		return
 	}
 	mode, _ := head.Header("Sec-Fetch-Mode")
-	if t.Place == PlaceEmulation && t.Emulated.Kind == wse.Create && http1.IsOneOf(mode, "no-cors", "navigate") {
+	if t.Endpoint == EndpointEmulation && t.Emulated.Kind == wse.Create && http1.IsOneOf(mode, "no-cors", "navigate") {
 		t.OriginParam = opaqueOrigin
 	} else {
 		t.isOriginClaimed = true
@@ -176,8 +176,8 @@ func (t *Target[R]) distrustEmbedded() {
 // readEventsPath separates the service of an event stream from its session and parameters (protocol.md §7).
 func (t *Target[R]) readEventsPath() {
 	events, ok := sse.ParsePath(t.Path)
-	t.Events, t.Resource = events, t.Path[:max(len(events.Service), len(t.traits.Path))]
-	isService := ok && bytes.Equal(bytes.TrimSuffix(events.Service, slash), bytes.TrimSuffix([]byte(t.traits.Path), slash))
-	hasForbiddenParams := t.traits.NoConventions && bytes.ContainsAny(t.Path[len(t.Resource):], "&?")
+	t.Events, t.Resource = events, t.Path[:max(len(events.Service), len(t.criteria.Path))]
+	isService := ok && bytes.Equal(bytes.TrimSuffix(events.Service, slash), bytes.TrimSuffix([]byte(t.criteria.Path), slash))
+	hasForbiddenParams := t.criteria.NoConventions && bytes.ContainsAny(t.Path[len(t.Resource):], "&?")
 	t.WrongPath = !isService || hasForbiddenParams
 }

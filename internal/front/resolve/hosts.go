@@ -50,7 +50,7 @@ func (l hostList) all(yield func(host []byte, role HostRole) bool) {
 // listOtherHosts collects the forwarded hosts that the backend will see in t.otherHosts. It reports false if there are
 // too many.
 func (t *Target[R]) listOtherHosts() (ok bool) {
-	r := &t.traits
+	r := &t.criteria
 	t.otherHosts = t.otherHosts[:0]
 	if !t.routes.HasSeveralHosts || r.Ownership == nil || len(r.Backends) == 0 {
 		return true
@@ -147,6 +147,6 @@ func (t *Target[R]) OtherHost(route R) []byte {
 func (t *Target[R]) isOwnerAt(hosts hostList, route R) bool {
 	at := t.location()
 	at.otherHosts = hosts
-	owners, _ := t.routes.appendOwners(nil, &t.traits, t.found, &at)
+	owners, _ := t.routes.appendOwners(nil, &t.criteria, t.found, &at)
 	return slices.Contains(owners, route)
 }

@@ -23,25 +23,25 @@ func (t *Target[R]) WaitToken() []byte {
 // locate looks up t.Path in the routing table, and stores the route and the kind of endpoint in t (protocol.md §1.2).
 func (t *Target[R]) locate() {
 	var none R
-	t.Place, t.Route, t.traits, t.WrongPath = PlaceNone, none, MatchCriteria{}, false
+	t.Endpoint, t.Route, t.criteria, t.WrongPath = EndpointNone, none, MatchCriteria{}, false
 	if t.IsHandshake && t.locateHandshake() {
 		return
 	}
 	switch {
 	case string(t.Path) == "*":
-		t.Place = PlaceServer
-	case t.routes.Proof != nil && t.routes.Proof(t.Path) != nil:
-		t.Place = PlaceACMEChallenge
+		t.Endpoint = EndpointServer
+	case t.routes.ACMEResponse != nil && t.routes.ACMEResponse(t.Path) != nil:
+		t.Endpoint = EndpointACMEChallenge
 	case t.locateReserved():
 	case !t.route(t.Path, KindHTTP):
-	case t.traits.IsBalancer:
-		t.Place = PlaceBalancer
-	case t.traits.IsEvents:
-		t.Place = PlaceEvents
-	case t.traits.IsSite:
-		t.Place = PlaceSite
+	case t.criteria.IsBalancer:
+		t.Endpoint = EndpointBalancer
+	case t.criteria.IsEvents:
+		t.Endpoint = EndpointEvents
+	case t.criteria.HasHandler:
+		t.Endpoint = EndpointHandler
 	default:
-		t.Route, t.traits = none, MatchCriteria{}
+		t.Route, t.criteria = none, MatchCriteria{}
 	}
 }
 
@@ -50,7 +50,7 @@ func (t *Target[R]) route(path []byte, kind Kind) (found bool) {
 	var none R
 	route, _ := t.routes.Route(t.Authority, path, kind)
 	if route != none {
-		t.Route, t.traits = route, route.MatchCriteria()
+		t.Route, t.criteria = route, route.MatchCriteria()
 	}
 	return route != none
 }
@@ -60,16 +60,16 @@ func (t *Target[R]) route(path []byte, kind Kind) (found bool) {
 func (t *Target[R]) locateHandshake() bool {
 	var none R
 	found := t.route(t.Path, KindWebSocket)
-	if found && t.traits.OnlyResumable && !t.client.WantsResumableSession() {
+	if found && t.criteria.OnlyResumable && !t.client.WantsResumableSession() {
 		found = t.route(t.Path, KindPlainWebSocket)
 	}
-	switch r := &t.traits; {
-	case !found, r.IsEvents && !r.IsSite:
-		t.Route, t.traits = none, MatchCriteria{}
-	case r.IsSite:
-		t.Place = PlaceSite
+	switch r := &t.criteria; {
+	case !found, r.IsEvents && !r.HasHandler:
+		t.Route, t.criteria = none, MatchCriteria{}
+	case r.HasHandler:
+		t.Endpoint = EndpointHandler
 	default:
-		t.Place, t.WrongPath = PlaceHandshake, !r.servesBelow(t.Path[len(r.Path):])
+		t.Endpoint, t.WrongPath = EndpointHandshake, !r.servesBelow(t.Path[len(r.Path):])
 	}
 	return found
 }
@@ -82,10 +82,10 @@ func (t *Target[R]) locateReserved() bool {
 	service, name := t.Path[:i+1], t.Path[min(i+2, len(t.Path)):]
 	switch {
 	case string(t.Path) == policyPath && len(t.routes.Policy(t.Authority).Body) > 0 && t.hasConventions(t.Path):
-		t.Place = PlacePolicy
+		t.Endpoint = EndpointPolicy
 	case len(t.Path) == 1 && asksForBridge(t.head.RawQuery) && t.hasConventions(t.Path):
 		if t.routes.Bridge != none {
-			t.Place, t.Route, t.traits = PlaceSite, t.routes.Bridge, t.routes.Bridge.MatchCriteria()
+			t.Endpoint, t.Route, t.criteria = EndpointHandler, t.routes.Bridge, t.routes.Bridge.MatchCriteria()
 		}
 	case i < 0:
 		return false
@@ -95,7 +95,7 @@ func (t *Target[R]) locateReserved() bool {
 		if route == none || !takesWebSockets || r.NoEmulated || r.NoConventions {
 			return false
 		}
-		t.Place, t.Route, t.traits = PlaceEmulation, route, r
+		t.Endpoint, t.Route, t.criteria = EndpointEmulation, route, r
 	case bytes.HasPrefix(name, []byte("api/")):
 		route, r := t.servingRoute(service, KindWebSocket)
 		if route == none {
@@ -104,7 +104,7 @@ func (t *Target[R]) locateReserved() bool {
 		if route == none || r.IsWithdrawn || r.NoConventions {
 			return false
 		}
-		t.Place, t.Route, t.traits = PlaceCookies, route, r
+		t.Endpoint, t.Route, t.criteria = EndpointCookies, route, r
 	default: // KAAZING reserves these paths for revalidating a login, which no service offers.
 		isReserved := bytes.HasPrefix(name, []byte("a/")) || bytes.HasPrefix(name, []byte("ae/")) || bytes.HasPrefix(name, []byte("ar/"))
 		return isReserved && t.hasConventions(t.Path)
@@ -138,23 +138,23 @@ func (t *Target[R]) servingRoute(path []byte, kind Kind) (R, MatchCriteria) {
 	return none, MatchCriteria{}
 }
 
-// locateNearby detects near misses, such as a missing trailing slash or plain HTTP at a WebSocket service, and sets
+// locateIntended detects near misses, such as a missing trailing slash or plain HTTP at a WebSocket service, and sets
 // Place and Nearby for them. It reports true if no route will serve the request.
-func (t *Target[R]) locateNearby() bool {
+func (t *Target[R]) locateIntended() bool {
 	var none R
 	switch {
-	case t.Place == PlaceHandshake, t.Place == PlaceACMEChallenge, t.Place == PlaceServer:
+	case t.Endpoint == EndpointHandshake, t.Endpoint == EndpointACMEChallenge, t.Endpoint == EndpointServer:
 		return false
-	case t.Place == PlaceNone && len(t.Authority) == 0 && string(t.Method) == http.MethodOptions:
+	case t.Endpoint == EndpointNone && len(t.Authority) == 0 && string(t.Method) == http.MethodOptions:
 		// This is a load balancer's health check.
-		t.Place = PlaceServer
+		t.Endpoint = EndpointServer
 	case t.isMissingSlash():
-		t.Place = PlaceMissingSlash
-	case t.Place != PlaceNone:
+		t.Endpoint = EndpointMissingSlash
+	case t.Endpoint != EndpointNone:
 		return false
 	default:
 		if route, r := t.servingRoute(t.Path, KindWebSocket); route != none && r.IsWebSocket && !r.IsWithdrawn {
-			t.Place, t.Nearby = PlaceNotUpgraded, route
+			t.Endpoint, t.Intended = EndpointNotUpgraded, route
 		}
 	}
 	return true
@@ -179,7 +179,7 @@ func (t *Target[R]) isMissingSlash() bool {
 	if t.Route != none && !t.isMeantFor(&other) {
 		return false
 	}
-	t.Nearby = route
+	t.Intended = route
 	return true
 }
 
@@ -189,7 +189,7 @@ func (t *Target[R]) isMissingSlash() bool {
 func (t *Target[R]) isMeantFor(other *MatchCriteria) bool {
 	// To http.proxy, an upgrade to h2c is an ordinary request.
 	isOrdinaryUpgrade := t.IsHandshake && other.IsHTTPProxy && t.head.HasToken("Upgrade", "h2c")
-	switch own, head := &t.traits, t.head; {
+	switch own, head := &t.criteria, t.head; {
 	case len(own.Path) >= len(t.Path), own.Mount != "" && own.Mount == other.Mount:
 		return false
 	case t.IsHandshake && head.Minor > 0 && !isOrdinaryUpgrade:

@@ -29,9 +29,9 @@ type Ownership struct {
 	Backends []string
 	// IsForAnyHost is set if the host of the accept URI is 0.0.0.0 or [::].
 	IsForAnyHost bool
-	// IsForSite is set if the route handles the WebSockets of an http.proxy service. It has that service's rules, and may
+	// IsForHTTPProxy is set if the route handles the WebSockets of an http.proxy service. It has that service's rules, and may
 	// have more.
-	IsForSite bool
+	IsForHTTPProxy bool
 	// PassedHosts says which hosts in a client's forwarding headers reach the route's backend.
 	PassedHosts headers.PassedHosts
 }
@@ -59,15 +59,15 @@ var errAmbiguous = http1.NewStatusError(http.StatusBadRequest, errors.New("the h
 // findOwners sets t.Owners to the other routes that a backend could match the URL to, for example by ignoring case. It
 // does nothing unless the serving route passes the path on.
 func (t *Target[R]) findOwners() {
-	r := &t.traits
+	r := &t.criteria
 	switch {
-	case t.Place == PlaceSite && !t.IsHandshake, t.Place == PlaceBalancer && len(t.Subpath()) > 0:
+	case t.Endpoint == EndpointHandler && !t.IsHandshake, t.Endpoint == EndpointBalancer && len(t.Subpath()) > 0:
 		t.kind = KindHTTP
-	case t.Place == PlaceSite, t.Place == PlaceHandshake && len(t.Subpath()) > 0:
+	case t.Endpoint == EndpointHandler, t.Endpoint == EndpointHandshake && len(t.Subpath()) > 0:
 		t.kind = KindWebSocket
 	case !r.Forwards:
 		return
-	case t.Place == PlaceHandshake, t.Place == PlaceEmulation, t.Place == PlaceEvents:
+	case t.Endpoint == EndpointHandshake, t.Endpoint == EndpointEmulation, t.Endpoint == EndpointEvents:
 		t.kind = KindWebSocket
 	default:
 		return
@@ -78,7 +78,7 @@ func (t *Target[R]) findOwners() {
 		t.Owners, ok = t.routes.appendOwners(t.Owners[:0], r, t.found, &at)
 	}
 	if !ok {
-		t.Place, t.Fault = PlaceMalformed, errAmbiguous
+		t.Endpoint, t.Fault = EndpointMalformed, errAmbiguous
 	}
 }
 
@@ -113,13 +113,13 @@ func (r *Routes[R]) appendOwners(dst []R, own *MatchCriteria, found R, at *locat
 		return dst, ok
 	}
 	s := ownerSet[R]{routes: r, own: own.Ownership, found: found, kinds: []Kind{at.kind}, list: dst, ok: ok}
-	servesHTTP := own.IsSite || own.IsEvents
+	servesHTTP := own.HasHandler || own.IsEvents
 	if servesHTTP && at.kind == KindWebSocket { // The client or the backend may treat the handshake as an ordinary request.
 		s.kinds = []Kind{KindWebSocket, KindHTTP}
 		s.list, ok = r.AppendOwners(s.list, found, at.authority, at.path, KindHTTP)
 		s.ok = s.ok && ok
 	}
-	s.keep(0, HostSent)
+	s.filter(0, HostSent)
 	paths := [][]byte{at.path}
 	if shortPath != nil {
 		paths = append(paths, shortPath)
@@ -191,16 +191,16 @@ func (s *ownerSet[R]) addAt(host, path []byte, role HostRole) {
 	for _, kind := range s.kinds {
 		if start := len(s.list); s.ok && s.own != nil {
 			s.list, s.ok = s.routes.AppendOwnersAt(s.list, s.found, host, path, kind, role)
-			s.keep(start, role)
+			s.filter(start, role)
 		}
 	}
 }
 
-// keep removes duplicates and routes whose rules do not apply from list[start:]. A host that appears only in a
+// filter removes duplicates and routes whose rules do not apply from list[start:]. A host that appears only in a
 // forwarding header counts only for routes with the same backend, because applications pass such headers on when they
 // call each other.
-func (s *ownerSet[R]) keep(start int, role HostRole) {
-	kept := s.list[:start]
+func (s *ownerSet[R]) filter(start int, role HostRole) {
+	filtered := s.list[:start]
 	for _, route := range s.list[start:] {
 		o := route.MatchCriteria().Ownership
 		isOwnService := o != nil && s.own != nil && o.Service == s.own.Service
@@ -211,14 +211,14 @@ func (s *ownerSet[R]) keep(start int, role HostRole) {
 		if !ownsAtAnyBackend && !o.SharesBackend(s.own) {
 			continue
 		}
-		switch i := slices.IndexFunc(kept, func(other R) bool { return other.MatchCriteria().Service == o.Service }); {
+		switch i := slices.IndexFunc(filtered, func(other R) bool { return other.MatchCriteria().Service == o.Service }); {
 		case i < 0:
-			kept = append(kept, route)
-		case o.IsForSite:
-			kept[i] = route
+			filtered = append(filtered, route)
+		case o.IsForHTTPProxy:
+			filtered[i] = route
 		}
 	}
-	s.list, s.ok = kept, s.ok && len(kept) <= MaxOwners
+	s.list, s.ok = filtered, s.ok && len(filtered) <= MaxOwners
 }
 
 // Reroute routes the target of an open session again after a reload. It returns the route that a new request would
@@ -228,17 +228,17 @@ func (r *Routes[R]) Reroute(target session.Target, kind Kind, own R) (found R, o
 	at := locationOf(target, kind)
 	found, _ = r.Route(at.authority, at.path, kind)
 	var none R
-	var traits MatchCriteria
+	var criteria MatchCriteria
 	if own != none {
-		traits = own.MatchCriteria()
-		if !traits.IsSite && !traits.Forwards && traits.Subpaths == nil {
+		criteria = own.MatchCriteria()
+		if !criteria.HasHandler && !criteria.Forwards && criteria.Subpaths == nil {
 			return found, nil
 		}
-		if traits.IsEvents { // The backend of an event stream has received a WebSocket handshake.
+		if criteria.IsEvents { // The backend of an event stream has received a WebSocket handshake.
 			at.kind = KindWebSocket
 		}
 	}
-	owners, _ = r.appendOwners(nil, &traits, found, &at)
+	owners, _ = r.appendOwners(nil, &criteria, found, &at)
 	return found, owners
 }
 

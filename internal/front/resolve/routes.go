@@ -16,22 +16,22 @@ type MatchCriteria struct {
 	Path    string // Path is the path of the accept URI.
 	Origins *origin.Policy
 
-	IsSite      bool // The route serves plain HTTP requests.
+	HasHandler  bool // The route serves plain HTTP requests.
 	IsBalancer  bool
 	IsEvents    bool // The route serves event streams.
 	IsWebSocket bool // The accept URI is ws or wss.
 	IsAdmin     bool // The route is the Command Center, the admin interface.
 	IsWithdrawn bool // The route takes no new clients for now.
 
-	IsHTTPProxy   bool // The route is an http.proxy.
-	Forwards      bool // The route forwards handshakes to its backend, including those for paths below its own.
-	ForwardsDots  bool // The route forwards paths with "." or ".." segments if they stay within its prefix.
-	TakesOdd      bool // The route accepts unknown methods and escaped slashes. See [http1.Request].Odd.
-	TakesOddReads bool // TakesOddReads is like TakesOdd, but only for GET and HEAD.
-	OnlyResumable bool // The route takes only resumable WebSockets. Others go to the HTTP route with the same path.
-	HasWildcard   bool // The host of the accept URI has a wildcard.
-	NoEmulated    bool // WebSocket emulation is turned off.
-	NoConventions bool // The option kz:kaazing.conventions is off.
+	IsHTTPProxy        bool // The route is an http.proxy.
+	Forwards           bool // The route forwards handshakes to its backend, including those for paths below its own.
+	ForwardsDots       bool // The route forwards paths with "." or ".." segments if they stay within its prefix.
+	AllowsUnusual      bool // The route accepts unknown methods and escaped slashes. See [http1.Request].Odd.
+	AllowsUnusualReads bool // AllowsUnusualReads is like AllowsUnusual, but only for GET and HEAD.
+	OnlyResumable      bool // The route takes only resumable WebSockets. Others go to the HTTP route with the same path.
+	HasWildcard        bool // The host of the accept URI has a wildcard.
+	NoEmulated         bool // WebSocket emulation is turned off.
+	NoConventions      bool // The option kz:kaazing.conventions is off.
 
 	// Subpaths reports whether a balancer passes rest, a decoded path below its own, on to the member. If it is nil, no
 	// path is passed on.
@@ -83,9 +83,9 @@ type Routes[R Route] struct {
 	Bridge R // Bridge serves the cross-origin bridge pages of KAAZING's JavaScript client, if there are any.
 	// Policies maps each authority to its /clientaccesspolicy.xml. The key "" holds the default.
 	Policies map[string]AccessPolicy[R]
-	// Proof returns the response to the ACME HTTP-01 challenge at path, or nil for any other path. All event loops call
+	// ACMEResponse returns the response to the ACME HTTP-01 challenge at path, or nil for any other path. All event loops call
 	// it. It may be nil.
-	Proof func(path []byte) []byte
+	ACMEResponse func(path []byte) []byte
 	// Confines reports whether a decoded path with dot segments stays within route, however the backend normalizes it.
 	// It must be set if a route has ForwardsDots.
 	Confines func(route R, authority, path []byte) bool

@@ -26,10 +26,10 @@ import (
 //	RawPath   /live/room%31
 //	Below          /room%31
 type Target[R Route] struct {
-	Place  Place
-	Route  R   // Route is the zero value if no route matches.
-	Owners []R // Owners are the other routes that a backend could match the URL to, whose rules apply too. There are rarely any.
-	Nearby R   // Nearby is the route that the client probably meant, for PlaceMissingSlash and PlaceNotUpgraded.
+	Endpoint Endpoint
+	Route    R   // Route is the zero value if no route matches.
+	Owners   []R // Owners are the other routes that a backend could match the URL to, whose rules apply too. There are rarely any.
+	Intended R   // Intended is the route that the client probably meant, for EndpointMissingSlash and EndpointNotUpgraded.
 
 	Method    []byte // Method is the effective method, after any override in the path or the query.
 	Authority []byte // Authority is the request's host and port, as in [http1.Request].
@@ -46,7 +46,7 @@ type Target[R Route] struct {
 	Unproven bool
 	// IsOfSession is set if [Target.Continue] has replaced the request's host or path with that of the resumed session.
 	IsOfSession bool
-	Fault       *http1.StatusError // Fault is the error to respond with if Place is PlaceMalformed.
+	Fault       *http1.StatusError // Fault is the error to respond with if Place is EndpointMalformed.
 
 	// The origins named by the Origin header, the X-Origin header and the query. Each is nil if it is absent.
 	Origin, XOrigin, OriginParam []byte
@@ -60,7 +60,7 @@ type Target[R Route] struct {
 	head            *http1.Request
 	client          Client[R]
 	routes          *Routes[R]
-	traits          MatchCriteria // traits caches Route.MatchCriteria().
+	criteria        MatchCriteria // criteria caches Route.MatchCriteria().
 	kind            Kind          // kind is the protocol for which the routes in Owners were looked up.
 	isOriginClaimed bool          // No browser has vouched for the origin. See distrustEmbedded.
 	found           R             // found is the route that the URL matched: Route, or the balancer that has chosen Route.
@@ -70,32 +70,32 @@ type Target[R Route] struct {
 	scratch     []byte
 }
 
-// A Place is the kind of endpoint that a request has been routed to.
-type Place uint8
+// An Endpoint is the kind of endpoint that a request has been routed to.
+type Endpoint uint8
 
 // The kinds of endpoint to which a request can be routed.
 const (
-	PlaceNone          Place = iota // No route matches.
-	PlaceSite                       // The route serves HTTP requests, including upgrades.
-	PlaceHandshake                  // The request is a handshake at a WebSocket service, balancer or tunnel endpoint.
-	PlaceBalancer                   // The request is plain HTTP at a balancer.
-	PlaceEmulation                  // The request is for WebSocket emulation, below <accept>/;e/.
-	PlaceCookies                    // The request is for the cookie helper, below <accept>/;api/.
-	PlaceEvents                     // The request is for an event stream.
-	PlacePolicy                     // The request is for /clientaccesspolicy.xml.
-	PlaceACMEChallenge              // The request is an ACME HTTP-01 challenge.
-	PlaceServer                     // The request is for the server itself, as with OPTIONS *.
-	PlaceMissingSlash               // The path lacks a trailing slash, such as /app for the route /app/.
-	PlaceNotUpgraded                // The request is plain HTTP at a WebSocket service.
-	PlaceWaitProbe                  // The request asks whether a handshake is still pending. See [Target.WaitToken].
-	PlaceMalformed                  // The request is invalid, and Target.Fault says why.
+	EndpointNone          Endpoint = iota // No route matches.
+	EndpointHandler                       // The route serves HTTP requests, including upgrades.
+	EndpointHandshake                     // The request is a handshake at a WebSocket service, balancer or tunnel endpoint.
+	EndpointBalancer                      // The request is plain HTTP at a balancer.
+	EndpointEmulation                     // The request is for WebSocket emulation, below <accept>/;e/.
+	EndpointCookies                       // The request is for the cookie helper, below <accept>/;api/.
+	EndpointEvents                        // The request is for an event stream.
+	EndpointPolicy                        // The request is for /clientaccesspolicy.xml.
+	EndpointACMEChallenge                 // The request is an ACME HTTP-01 challenge.
+	EndpointServer                        // The request is for the server itself, as with OPTIONS *.
+	EndpointMissingSlash                  // The path lacks a trailing slash, such as /app for the route /app/.
+	EndpointNotUpgraded                   // The request is plain HTTP at a WebSocket service.
+	EndpointWaitProbe                     // The request asks whether a handshake is still pending. See [Target.WaitToken].
+	EndpointMalformed                     // The request is invalid, and Target.Fault says why.
 )
 
 // Resolve routes the request head, and overwrites t with the result.
 func (t *Target[R]) Resolve(head *http1.Request, routes *Routes[R], client Client[R]) {
 	t.begin(head, routes, client)
 	if t.WaitToken() != nil {
-		t.Place = PlaceWaitProbe
+		t.Endpoint = EndpointWaitProbe
 		return
 	}
 	if !t.locateWithoutMethod() {
@@ -103,11 +103,11 @@ func (t *Target[R]) Resolve(head *http1.Request, routes *Routes[R], client Clien
 		t.locate()
 	}
 	t.Fault = t.fault()
-	if t.Fault == nil && !t.locateNearby() {
+	if t.Fault == nil && !t.locateIntended() {
 		t.applyConventions()
 	}
 	if t.Fault != nil {
-		t.Place = PlaceMalformed
+		t.Endpoint = EndpointMalformed
 		return
 	}
 	t.found = t.Route
@@ -137,9 +137,9 @@ var errDotSegment = http1.NewStatusError(http.StatusBadRequest, http1.ErrDotSegm
 // fault returns an error if the request has dot segments, or an unusual method or path, that its route does not
 // accept.
 func (t *Target[R]) fault() *http1.StatusError {
-	head, r := t.head, &t.traits
+	head, r := t.head, &t.criteria
 	if head.HasDots {
-		mayForwardDots := t.Place == PlaceSite && r.ForwardsDots && !t.hasMethodInPath()
+		mayForwardDots := t.Endpoint == EndpointHandler && r.ForwardsDots && !t.hasMethodInPath()
 		if !mayForwardDots || !t.isConfined() {
 			return errDotSegment
 		}
@@ -147,12 +147,12 @@ func (t *Target[R]) fault() *http1.StatusError {
 	switch {
 	case head.Odd == nil:
 		return nil
-	case t.Place == PlaceSite:
-		isAllowedRead := r.TakesOddReads && isRead(head.Method)
-		if r.IsHTTPProxy || r.TakesOdd || isAllowedRead || t.isMissingSlash() {
+	case t.Endpoint == EndpointHandler:
+		isAllowedRead := r.AllowsUnusualReads && isRead(head.Method)
+		if r.IsHTTPProxy || r.AllowsUnusual || isAllowedRead || t.isMissingSlash() {
 			return nil
 		}
-	case t.Place != PlaceHandshake:
+	case t.Endpoint != EndpointHandshake:
 	case r.Forwards, r.Subpaths != nil && r.Subpaths(t.Path[len(r.Path):]):
 		return nil
 	}
@@ -176,11 +176,11 @@ func (t *Target[R]) setRawPath() {
 		raw = raw[:len(raw)-len(http1.Below(raw, t.Resource))]
 	}
 	t.RawPath = raw
-	if len(t.head.RawPath) == len(t.head.Path) && len(raw) >= len(t.traits.Path) {
+	if len(t.head.RawPath) == len(t.head.Path) && len(raw) >= len(t.criteria.Path) {
 		// The path has no escapes, so offsets are the same in both forms.
-		t.Below = raw[len(t.traits.Path):]
+		t.Below = raw[len(t.criteria.Path):]
 	} else {
-		t.Below = http1.Below(raw, t.traits.Path)
+		t.Below = http1.Below(raw, t.criteria.Path)
 	}
 }
 
@@ -203,7 +203,7 @@ func (t *Target[R]) Unwrap(e *httpxe.Envelope, body []byte) ([]byte, error) {
 // Subpath returns the part of the path below a balancer's own that is passed on to the member. The result is still
 // escaped, and is empty or starts with a slash.
 func (t *Target[R]) Subpath() []byte {
-	switch r := &t.traits; {
+	switch r := &t.criteria; {
 	case r.Subpaths == nil || len(t.Below) == 0 || !r.Subpaths(t.Resource[len(r.Path):]):
 		return nil
 	case strings.HasSuffix(r.Path, "/"):
@@ -221,14 +221,14 @@ func (t *Target[R]) RerouteToLocal(local R) {
 	} else {
 		t.RawPath = []byte(escape(r.Path))
 	}
-	if t.Place == PlaceBalancer {
-		t.Place = PlaceEvents
+	if t.Endpoint == EndpointBalancer {
+		t.Endpoint = EndpointEvents
 		if len(subpath) == 0 { // The backend gets no suffix such as &x=1.
-			t.Resource = t.Path[:len(t.traits.Path)]
+			t.Resource = t.Path[:len(t.criteria.Path)]
 		}
 	}
-	t.found, t.Route, t.traits, t.Below = t.Route, local, r, http1.Below(t.RawPath, r.Path)
-	t.WrongPath = t.Place == PlaceHandshake && !r.servesBelow(subpath)
+	t.found, t.Route, t.criteria, t.Below = t.Route, local, r, http1.Below(t.RawPath, r.Path)
+	t.WrongPath = t.Endpoint == EndpointHandshake && !r.servesBelow(subpath)
 	t.findOwners()
 }
 
@@ -237,8 +237,8 @@ func (t *Target[R]) RerouteToLocal(local R) {
 // rules apply to the session. begun is its original host and path from [Target.Append], or empty.
 func (t *Target[R]) Continue(named *Target[R], route R, owners []R, begun session.Target) {
 	*t = *named
-	t.Route, t.traits, t.Owners, t.WrongPath = route, route.MatchCriteria(), owners, false
-	at := location{path: []byte(t.traits.Path)}
+	t.Route, t.criteria, t.Owners, t.WrongPath = route, route.MatchCriteria(), owners, false
+	at := location{path: []byte(t.criteria.Path)}
 	if begun != "" {
 		at = locationOf(begun, t.kind)
 	}
@@ -249,7 +249,7 @@ func (t *Target[R]) Continue(named *Target[R], route R, owners []R, begun sessio
 	isSame := bytes.Equal(bytes.TrimSuffix(at.path, slash), bytes.TrimSuffix(named.Resource, slash))
 	if none := *new(R); named.found != none && named.found.MatchCriteria().IsBalancer {
 		// A balancer's path may differ from its services' paths, so compare only what follows them.
-		isSame = isSame || string(bytes.Trim(named.Below, "/")) == strings.Trim(strings.TrimPrefix(string(at.path), t.traits.Path), "/")
+		isSame = isSame || string(bytes.Trim(named.Below, "/")) == strings.Trim(strings.TrimPrefix(string(at.path), t.criteria.Path), "/")
 	}
 	if !isSame {
 		t.Resource, t.RawPath, t.IsOfSession = at.path, []byte(escape(string(at.path))), true
@@ -289,15 +289,15 @@ func IsSecureScheme(scheme []byte) bool { return http1.IsOneOf(scheme, "https", 
 
 // Describe copies the method, host and path into r, which is the service's view of the request.
 func (t *Target[R]) Describe(r *session.Request) {
-	route := &t.traits
-	r.Method, r.Path, r.Below, r.IsOriginClaimed = t.Method, t.RawPath, t.Below, t.isOriginClaimed
+	route := &t.criteria
+	r.Method, r.Path, r.Subpath, r.IsOriginClaimed = t.Method, t.RawPath, t.Below, t.isOriginClaimed
 	r.Host, r.Secure = t.Authority, t.client.IsSecure()
 	if route.IsHTTPProxy || route.Forwards {
 		r.Host, r.Secure = t.RawPublicHost(t.Route)
 	}
 	// r.Target costs an allocation, so it is set only if a reload will need it. Requests for HTTP handlers store their
 	// own copy.
-	if t.Place == PlaceSite {
+	if t.Endpoint == EndpointHandler {
 		return
 	}
 	forwardsSubpath := route.Forwards && len(t.Below) > 0

@@ -40,7 +40,7 @@ type backendCase struct {
 
 func (c backendCase) viaHTTPProxy(scheme, request string) func(*rig) recovery.Attempt {
 	return func(r *rig) recovery.Attempt {
-		return r.clients(&front.Route{IsHTTPProxy: true, Site: r.httpProxy(scheme, httpproxy.Options{Upstream: c.options})}, request)
+		return r.clients(&front.Route{IsHTTPProxy: true, Handler: r.httpProxy(scheme, httpproxy.Options{Upstream: c.options})}, request)
 	}
 }
 
@@ -82,7 +82,7 @@ func TestRecoveryOfForwardAuth(t *testing.T) {
 	clients := func(r *rig) recovery.Attempt {
 		server, _ := r.httpHandler("http", httpproxy.Options{ResponseTimeout: timeout, Upstream: upstream.Options{ResendOnce: true}})
 		return r.clients(&front.Route{
-			Site:        httpadapter.New(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}), httpadapter.Options{}),
+			Handler:     httpadapter.New(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}), httpadapter.Options{}),
 			ForwardAuth: &front.ForwardAuth{ID: "auth", Send: server.Subrequest, Target: []byte("/"), Timeout: 2*timeout + time.Second},
 		}, page)
 	}
@@ -99,8 +99,8 @@ func TestRecoveryOfForwardAuth(t *testing.T) {
 // A relayer relays every client to the same member.
 type relayer struct{}
 
-func (relayer) Balance(_ *front.Query, a *front.Answer) {
-	*a = front.Answer{Action: front.ActionRelay, Member: "other", Dial: netip.MustParseAddrPort(memberAddr), Authority: "a", Path: "/", Client: "none"}
+func (relayer) Balance(_ *front.Query, a *front.Decision) {
+	*a = front.Decision{Action: front.ActionRelay, Member: "other", Dial: netip.MustParseAddrPort(memberAddr), Authority: "a", Path: "/", Client: "none"}
 }
 
 func TestRecoveryOfRelays(t *testing.T) {
@@ -124,6 +124,6 @@ func TestRecoveryOfBlockingHandlers(t *testing.T) {
 	run(t, "disk", pooled, func(r *rig) recovery.Attempt {
 		r.t.Cleanup(func() { time.Sleep(time.Minute) }) // for the reads whose clients have left
 		read := http.HandlerFunc(func(http.ResponseWriter, *http.Request) { r.server.Work() })
-		return r.clients(&front.Route{Site: httpadapter.New(read, httpadapter.Options{MaxConcurrent: workers})}, page)
+		return r.clients(&front.Route{Handler: httpadapter.New(read, httpadapter.Options{MaxConcurrent: workers})}, page)
 	})
 }

@@ -56,14 +56,14 @@ func (*rig) ReserveTimeWait(netip.AddrPort) bool { return true }
 func probe(context.Context, netip.AddrPort) error { return nil }
 
 // httpProxy returns the site of an http.proxy service. scheme is http or grpc.
-func (r *rig) httpProxy(scheme string, o httpproxy.Options) httpsite.Site {
+func (r *rig) httpProxy(scheme string, o httpproxy.Options) httpsite.Handler {
 	_, site := r.httpHandler(scheme, o)
 	return site
 }
 
-func (r *rig) httpHandler(scheme string, o httpproxy.Options) (*httpproxy.Handler, httpsite.Site) {
+func (r *rig) httpHandler(scheme string, o httpproxy.Options) (*httpproxy.Handler, httpsite.Handler) {
 	if scheme == "grpc" {
-		w, options := h2server.NewWorker(r.loop), &h2server.Options{Head: 16 << 10, Idle: time.Minute, SendTimeout: time.Minute}
+		w, options := h2server.NewWorker(r.loop), &h2server.Options{MaxHeadBytes: 16 << 10, IdleTimeout: time.Minute, SendTimeout: time.Minute}
 		options.Open = func(s *h2server.Stream) session.Handler { return r.acceptAtBackend(s) }
 		r.loop.Listen(backendAddr, func(t session.Transport) session.Handler { return w.Open(t, options) })
 	}

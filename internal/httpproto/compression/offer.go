@@ -62,9 +62,9 @@ func (o Offer) Respond(status int, fields []http1.Field, length int64) ([]http1.
 	case !varies:
 		return fields, Identity
 	case coding != Identity:
-		return append(AddVary(o.describe(fields)), coding.Field()), coding
+		return append(AddVary(o.rewriteFields(fields)), coding.Field()), coding
 	case status == 304 && o.Revalidates:
-		fields = o.describe(fields)
+		fields = o.rewriteFields(fields)
 	}
 	return AddVary(fields), Identity
 }
@@ -87,9 +87,9 @@ func (o Offer) Choose(status int, fields []http1.Field, length int64) (coding Co
 	return o.Coding, true
 }
 
-// describe marks the ETag as that of a compressed response, and removes the fields that apply only to the uncompressed
+// rewriteFields marks the ETag as that of a compressed response, and removes the fields that apply only to the uncompressed
 // body.
-func (o Offer) describe(fields []http1.Field) []http1.Field {
+func (o Offer) rewriteFields(fields []http1.Field) []http1.Field {
 	for i := range fields {
 		if f := &fields[i]; http1.EqualFold(f.Name, "ETag") {
 			f.Value = markTag(f.Value, o.Coding)

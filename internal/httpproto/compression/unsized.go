@@ -32,7 +32,7 @@ func (o Offer) RespondUnsized(fields []http1.Field, b Beginning) ([]http1.Field,
 	if !b.isWorthCompressing(contentType(fields), coding) {
 		return fields, Identity
 	}
-	return append(AddVary(o.describe(fields)), coding.Field()), coding
+	return append(AddVary(o.rewriteFields(fields)), coding.Field()), coding
 }
 
 // isWorthCompressing is false for what looks like a tiny body or a stream of tokens.

@@ -15,8 +15,8 @@ type resettableWriter interface {
 	Reset(io.Writer)
 }
 
-// thorough pools the encoders of [Whole], by coding. Each takes several megabytes, which an unused pool releases.
-var thorough = [...]sync.Pool{
+// wholeEncoders pools the encoders of [Whole], by coding. Each takes several megabytes, which an unused pool releases.
+var wholeEncoders = [...]sync.Pool{
 	Gzip: {New: func() any { return must(gzip.NewWriterLevel(nil, 7)) }},
 	Zstd: {New: func() any {
 		return must(zstd.NewWriter(nil, zstd.WithEncoderLevel(zstd.SpeedBetterCompression), zstd.WithWindowSize(1<<20),
@@ -28,7 +28,7 @@ var thorough = [...]sync.Pool{
 // yield after each piece, and is not for event loops.
 func Whole(c Coding, content []byte, yield func()) []byte {
 	var out appender
-	w := thorough[c].Get().(resettableWriter)
+	w := wholeEncoders[c].Get().(resettableWriter)
 	w.Reset(&out)
 	for piece := range slices.Chunk(content, PieceBytes) {
 		_, _ = w.Write(piece) // an appender never fails
@@ -36,6 +36,6 @@ func Whole(c Coding, content []byte, yield func()) []byte {
 	}
 	_ = w.Close()
 	w.Reset(io.Discard)
-	thorough[c].Put(w)
+	wholeEncoders[c].Put(w)
 	return bytes.Clone(out) // without spare capacity
 }

@@ -102,16 +102,16 @@ func Alike[A, B string | []byte](a A, b B) bool {
 		return false
 	}
 	for i := range len(a) {
-		if variable[a[i]] != variable[b[i]] {
+		if cgiByte[a[i]] != cgiByte[b[i]] {
 			return false
 		}
 	}
 	return true
 }
 
-// variable maps each byte of a field name to its form in a CGI variable name. Using a table keeps [Alike] small enough
+// cgiByte maps each byte of a field name to its form in a CGI variable name. Using a table keeps [Alike] small enough
 // to be inlined.
-var variable = func() (table [256]byte) {
+var cgiByte = func() (table [256]byte) {
 	for c := range table {
 		switch {
 		case 'a' <= c && c <= 'z':

@@ -5,9 +5,9 @@ import "github.com/kzfast/kzfast/internal/httpproto/http1"
 // A Hop lists the hop-by-hop fields of one kind of message, which the gateway does not forward (RFC 9110 §7.6.1). It is
 // immutable.
 type Hop struct {
-	// ending are the names of the hop-by-hop fields.
-	ending []string
-	filter NameFilter // a fast pre-check for ending
+	// hopByHop are the names of the hop-by-hop fields.
+	hopByHop []string
+	filter   NameFilter // a fast pre-check for ending
 	// protected are the fields that pass even if Connection names them. Otherwise a sender could have the gateway remove
 	// what the receiver relies on.
 	protected []string
@@ -18,42 +18,42 @@ type Hop struct {
 var (
 	// RequestHop and ResponseHop are for http.proxy, where a body passes in its own framing.
 	RequestHop = newHop(Hop{
-		ending:    []string{"HTTP2-Settings"},
+		hopByHop:  []string{"HTTP2-Settings"},
 		protected: []string{"Via", "Host", "Content-Length", "Transfer-Encoding"}, protectsForwarding: true,
 	})
 	ResponseHop = newHop(Hop{
-		ending:    []string{"HTTP2-Settings"},
+		hopByHop:  []string{"HTTP2-Settings"},
 		protected: []string{"Content-Length", "Transfer-Encoding"},
 	})
 
 	// HandshakeHop and HandshakeResponseHop are for a proxy that forwards a WebSocket handshake. That proxy rebuilds
 	// each message, so it drops the framing fields too.
 	HandshakeHop = newHop(Hop{
-		ending:    []string{"HTTP2-Settings", "TE", "Trailer", "Transfer-Encoding", "Content-Length"},
+		hopByHop:  []string{"HTTP2-Settings", "TE", "Trailer", "Transfer-Encoding", "Content-Length"},
 		protected: credentials,
 	})
 	HandshakeResponseHop = newHop(Hop{
-		ending:    []string{"Trailer", "Transfer-Encoding", "Content-Length"},
+		hopByHop:  []string{"Trailer", "Transfer-Encoding", "Content-Length"},
 		protected: credentials,
 	})
 )
 
 // newHop completes h with the fields that are hop-by-hop in every message.
 func newHop(h Hop) *Hop {
-	h.ending = append(h.ending, "Connection", "Upgrade", "Keep-Alive", "Proxy-Connection")
-	h.filter.Add(h.ending...)
+	h.hopByHop = append(h.hopByHop, "Connection", "Upgrade", "Keep-Alive", "Proxy-Connection")
+	h.filter.Add(h.hopByHop...)
 	return &h
 }
 
 // Names lists the fields that are dropped even if Connection does not name them. The caller must not modify the list.
-func (h *Hop) Names() []string { return h.ending }
+func (h *Hop) Names() []string { return h.hopByHop }
 
 // credentials are the fields by which a backend decides whether to admit a client.
 var credentials = []string{"Cookie", "Authorization", "Origin"}
 
 // Ends reports whether the field with that name must not be passed on. listed is [http1.ConnectionOptions] of the message.
 func (h *Hop) Ends(name, listed []byte) bool {
-	if h.filter.MayHave(name) && http1.IsOneOf(name, h.ending...) {
+	if h.filter.MayHave(name) && http1.IsOneOf(name, h.hopByHop...) {
 		return true
 	}
 	return len(listed) > 0 && http1.HasOption(listed, name) && !h.protects(name)

@@ -10,7 +10,7 @@ type NameFilter [32]uint64 // indexed by name length, capped at 31; one bit per 
 func (f *NameFilter) Add(names ...string) {
 	for _, name := range names {
 		if name != "" {
-			f[min(len(name), len(f)-1)] |= 1 << (variable[name[0]] % 64)
+			f[min(len(name), len(f)-1)] |= 1 << (cgiByte[name[0]] % 64)
 		}
 	}
 }
@@ -26,5 +26,5 @@ func (f *NameFilter) AddForwarding() {
 
 // MayHave reports false only if name is not in the set.
 func (f *NameFilter) MayHave(name []byte) bool {
-	return len(name) == 0 || f[min(len(name), len(f)-1)]&(1<<(variable[name[0]]%64)) != 0
+	return len(name) == 0 || f[min(len(name), len(f)-1)]&(1<<(cgiByte[name[0]]%64)) != 0
 }

@@ -104,7 +104,7 @@ func (e *Edit) Reserved(s Source) []string {
 	for _, f := range e.Set {
 		names = append(names, string(f.Name))
 	}
-	if !e.Keeps(s) {
+	if !e.TrustsSender(s) {
 		names = append(names, e.ClientIP, e.Prefix)
 	}
 	return slices.DeleteFunc(names, func(name string) bool { return name == "" })

@@ -35,8 +35,8 @@ func (e *Edit) NeedsSource() bool { return e != nil && (e.ClientIP != "" || e.Pr
 // IsSource reports whether name is the field that e.ClientIP or e.Prefix names.
 func (e *Edit) IsSource(name []byte) bool { return Alike(name, e.ClientIP) || Alike(name, e.Prefix) }
 
-// Keeps reports whether the sender of s may set the fields e.ClientIP and e.Prefix itself.
-func (e *Edit) Keeps(s Source) bool {
+// TrustsSender reports whether the sender of s may set the fields e.ClientIP and e.Prefix itself.
+func (e *Edit) TrustsSender(s Source) bool {
 	if e == nil || !e.KeepPrivate || !isPrivate(s.Addr) {
 		return false
 	}
@@ -50,7 +50,7 @@ func (e *Edit) Keeps(s Source) bool {
 }
 
 // KeepsPrefix reports whether the backend gets the sender's prefix instead of s.Prefix.
-func (e *Edit) KeepsPrefix(s Source) bool { return e.Keeps(s) && s.has(e.Prefix) }
+func (e *Edit) KeepsPrefix(s Source) bool { return e.TrustsSender(s) && s.has(e.Prefix) }
 
 // AppendSourceLines appends the fields for s to a request head.
 func (e *Edit) AppendSourceLines(dst []byte, s Source) []byte {
@@ -85,7 +85,7 @@ func (e *Edit) SourceFields(s Source) (fields []http1.Field) {
 func (e *Edit) appendSourceValue(dst []byte, name string, s Source) []byte {
 	switch addr := bare(s.Addr); {
 	case name == "":
-	case e.Keeps(s) && s.has(name):
+	case e.TrustsSender(s) && s.has(name):
 		list := (&Client{Received: s.Received}).appendReceived(dst, name)
 		return list[:max(len(list)-len(separator), len(dst))]
 	case name == e.Prefix:

@@ -2,9 +2,9 @@ package http1
 
 import "bytes"
 
-// LogsInConnection reports whether a header with one of these names uses an authentication scheme that authenticates
+// HasConnectionAuth reports whether a header with one of these names uses an authentication scheme that authenticates
 // the connection rather than the request, such as NTLM or Negotiate (RFC 4559 §6).
-func (h *fields) LogsInConnection(names ...string) (found bool) {
+func (h *fields) HasConnectionAuth(names ...string) (found bool) {
 	for _, name := range names {
 		h.Each(name, func(value []byte) bool {
 			found = found || hasConnectionScheme(value)
@@ -14,23 +14,23 @@ func (h *fields) LogsInConnection(names ...string) (found bool) {
 	return found
 }
 
-// HeadLogsInConnection is like LogsInConnection, for the credentials in the unparsed request head at the front of p.
+// HeadHasConnectionAuth is like HasConnectionAuth, for the credentials in the unparsed request head at the front of p.
 // Its lines must end with CRLF.
-func HeadLogsInConnection(p []byte) bool {
+func HeadHasConnectionAuth(p []byte) bool {
 	for {
 		end := bytes.IndexByte(p, '\n')
 		if p = p[end+1:]; end < 0 || len(p) == 0 || p[0] == '\r' {
 			return false
 		}
-		if first := p[0] | 0x20; (first == 'a' || first == 'p') && isConnectionLogin(p) {
+		if first := p[0] | 0x20; (first == 'a' || first == 'p') && isConnectionAuth(p) {
 			return true
 		}
 	}
 }
 
-// isConnectionLogin reports whether the header line at the front of p holds credentials that authenticate the
+// isConnectionAuth reports whether the header line at the front of p holds credentials that authenticate the
 // connection.
-func isConnectionLogin(p []byte) bool {
+func isConnectionAuth(p []byte) bool {
 	for _, name := range [...]string{"Authorization", "Proxy-Authorization"} {
 		if n := len(name); n < len(p) && p[n] == ':' && EqualFold(p[:n], name) {
 			value, _, _ := bytes.Cut(p[n+1:], []byte{'\n'})

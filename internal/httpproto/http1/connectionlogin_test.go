@@ -21,7 +21,7 @@ func TestHeadLogsInConnection(t *testing.T) {
 		if _, err := r.Parse(head, Limits{}); err != nil {
 			t.Fatalf("%q: %v", lines, err)
 		}
-		if got, parsed := HeadLogsInConnection(head), r.LogsInConnection("Authorization", "Proxy-Authorization"); got != want || parsed != want {
+		if got, parsed := HeadHasConnectionAuth(head), r.HasConnectionAuth("Authorization", "Proxy-Authorization"); got != want || parsed != want {
 			t.Errorf("%q: got %v, and %v after parsing; want %v", lines, got, parsed, want)
 		}
 	}

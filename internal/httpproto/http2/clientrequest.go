@@ -58,7 +58,7 @@ func AppendRequest(dst, p []byte, secure bool) (_ []byte, body http1.Body, rest 
 }
 
 func appendPseudo(dst []byte, name byte, value []byte) []byte {
-	return append(appendNumber(append(dst, name), 0, 7, len(value)), value...)
+	return append(appendInteger(append(dst, name), 0, 7, len(value)), value...)
 }
 
 func cutLine(p []byte) (line, rest []byte) {

@@ -127,7 +127,7 @@ func (r *Request) requestLine() bool {
 		r.fail("a path that does not begin with a slash")
 		return false
 	}
-	if !unbroken(p[method]) || !unbroken(target) || !unbroken(p[authority]) {
+	if !isSingleWord(p[method]) || !isSingleWord(target) || !isSingleWord(p[authority]) {
 		r.fail("a blank in the request line")
 		return false
 	}
@@ -248,8 +248,8 @@ func (r *Request) EndTrailers() error {
 	return Error{ProtocolError, "trailers: " + r.fault}
 }
 
-// unbroken reports whether s has no space or control character, so that it is a single word in a request line.
-func unbroken(s []byte) bool {
+// isSingleWord reports whether s has no space or control character, so that it is a single word in a request line.
+func isSingleWord(s []byte) bool {
 	for i := range len(s) {
 		if s[i] <= ' ' || s[i] == 0x7F {
 			return false

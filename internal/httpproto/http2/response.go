@@ -70,17 +70,17 @@ func appendField(dst []byte, f http1.Field, listed []byte) []byte {
 	}
 	switch i := indexOf(f.Name); i {
 	case 0:
-		literal := http1.AppendLower(appendNumber(append(dst, 0), 0, 7, len(f.Name)), f.Name)
+		literal := http1.AppendLower(appendInteger(append(dst, 0), 0, 7, len(f.Name)), f.Name)
 		if name := literal[len(literal)-len(f.Name):]; isConnectionSpecific(name) || string(name) == "te" {
 			return literal[:len(dst)]
 		}
 		dst = literal
 	case setCookie:
-		dst = appendNumber(dst, neverIndexed, 4, i)
+		dst = appendInteger(dst, neverIndexed, 4, i)
 	default:
-		dst = appendNumber(dst, 0, 4, i)
+		dst = appendInteger(dst, 0, 4, i)
 	}
-	return append(appendNumber(dst, 0, 7, len(f.Value)), f.Value...)
+	return append(appendInteger(dst, 0, 7, len(f.Value)), f.Value...)
 }
 
 // indexOf returns the index of a name among indexedNames, or 0.
@@ -93,9 +93,9 @@ func indexOf(name []byte) int {
 	return 0
 }
 
-// appendNumber appends n as an HPACK integer with a prefix of that many bits (RFC 7541 §5.1). first holds the other
+// appendInteger appends n as an HPACK integer with a prefix of that many bits (RFC 7541 §5.1). first holds the other
 // bits of the first byte.
-func appendNumber(dst []byte, first byte, bits, n int) []byte {
+func appendInteger(dst []byte, first byte, bits, n int) []byte {
 	most := 1<<bits - 1
 	if n < most {
 		return append(dst, first|byte(n))

@@ -22,11 +22,11 @@ var staticTable = func() (table [61]field) {
 
 // A dynamicTable is HPACK's dynamic table for decoding. Its memory grows on demand and is then reused.
 type dynamicTable struct {
-	lines   []byte
-	entries []tableEntry // oldest first
-	evicted int          // number of evicted entries at the front, which stay until their space is needed
-	size    int
-	waived  int // how far the client has set the limit below maxTableSize
+	lines     []byte
+	entries   []tableEntry // oldest first
+	evicted   int          // number of evicted entries at the front, which stay until their space is needed
+	size      int
+	reduction int // how far the client has set the limit below maxTableSize
 }
 
 type tableEntry struct {
@@ -49,13 +49,13 @@ func (t *dynamicTable) at(index int) (field, bool) {
 }
 
 func (t *dynamicTable) setLimit(limit int) {
-	t.waived = maxTableSize - limit
+	t.reduction = maxTableSize - limit
 	t.makeRoom(0)
 }
 
 // makeRoom evicts entries until size more bytes fit, and reports whether they do.
 func (t *dynamicTable) makeRoom(size int) bool {
-	for ; t.size+size > maxTableSize-t.waived; t.evicted++ {
+	for ; t.size+size > maxTableSize-t.reduction; t.evicted++ {
 		if t.size == 0 {
 			return false
 		}

@@ -23,7 +23,7 @@ type Evidence struct {
 // exploit. Rebinding cannot produce an https page, since the server would need a certificate for the attacker's name.
 // Nor can it produce Sec-Fetch-Site, which browsers send only to https and loopback URLs.
 func (r *Request) IsOwnPage(e Evidence) bool {
-	if e.CrossOrigin || r.speaksForAnother() {
+	if e.CrossOrigin || r.actsForOtherOrigin() {
 		return false
 	}
 	var buf [maxOrigin + 8]byte
@@ -45,9 +45,9 @@ func (r *Request) IsOwnPage(e Evidence) bool {
 	return isPlain && !r.Secure && !e.ProxyTLS && (e.Read || e.Listed) && isAuthorityOf(authority, host, "80")
 }
 
-// speaksForAnother reports whether the page makes the request on behalf of another origin, as KAAZING's cross-origin
+// actsForOtherOrigin reports whether the page makes the request on behalf of another origin, as KAAZING's cross-origin
 // bridge does.
-func (r *Request) speaksForAnother() bool {
+func (r *Request) actsForOtherOrigin() bool {
 	return r.XOrigin != nil && !bytes.Equal(r.XOrigin, r.Origin) || r.Param != nil && !bytes.Equal(r.Param, r.Origin)
 }
 

@@ -11,9 +11,9 @@ import (
 type Segment struct {
 	hasParameter bool
 	EndsPath     bool // some servers end the path here; for the others, the name matches no accept URI
-	// IsInDoubt says that servers disagree about the segment's parameter: it may end the path, or include the next
+	// IsAmbiguous says that servers disagree about the segment's parameter: it may end the path, or include the next
 	// segment.
-	IsInDoubt bool
+	IsAmbiguous bool
 	// isClosed says that a plain slash or the end of the path follows the segment, which ends a parameter for all
 	// servers.
 	isClosed bool
@@ -38,11 +38,11 @@ scan:
 		switch {
 		case c == '/', c == '\\':
 			s.isClosed = c == '/' && n == 1
-			s.IsInDoubt = s.IsInDoubt || s.hasParameter && !s.isClosed
+			s.IsAmbiguous = s.IsAmbiguous || s.hasParameter && !s.isClosed
 			break scan
 		case s.EndsPath:
 		case c == 0, c == '?', c == '#':
-			s.IsInDoubt, s.EndsPath = s.hasParameter, !s.hasParameter
+			s.IsAmbiguous, s.EndsPath = s.hasParameter, !s.hasParameter
 		case c == ';':
 			s.hasParameter = true
 		case s.hasParameter, c < ' ':
@@ -69,7 +69,7 @@ func AppendLoosest(dst, path []byte) []byte {
 		if path = rest; len(name) > 0 {
 			dst = append(append(dst, '/'), name...)
 		}
-		if s.EndsPath || s.IsInDoubt {
+		if s.EndsPath || s.IsAmbiguous {
 			break
 		}
 	}

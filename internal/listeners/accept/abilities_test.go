@@ -79,7 +79,7 @@ func requestAt(p *port, header string) layer {
 
 func viaHTTP2(t session.Transport) (opened session.Transport) {
 	const get = "\x00\x00\x06\x01\x05\x00\x00\x00\x01" + "\x82\x87\x84\x01\x01h" // HEADERS for https://h/
-	o := &h2server.Options{Head: 1024, Open: func(s *h2server.Stream) session.Handler {
+	o := &h2server.Options{MaxHeadBytes: 1024, Open: func(s *h2server.Stream) session.Handler {
 		opened = stream{s}
 		return session.Ignore{}
 	}}
@@ -90,7 +90,7 @@ func viaHTTP2(t session.Transport) (opened session.Transport) {
 func viaThrottle(t session.Transport) session.Transport {
 	w := front.NewWorker(new(looptest.Loop[session.Transport]), 0, new(front.Options))
 	link := websocket.AcceptLink(w.Worker, t, new(session.Route), false, websocket.DiscardLink{})
-	return new(session.KeptThrottle).Restore(&link.Entry, t, new(session.Stream), session.Unframed)
+	return new(session.ThrottleSnapshot).Restore(&link.Entry, t, new(session.Stream), session.Unframed)
 }
 
 func viaDatagrams(t session.Transport) (opened session.Transport) {

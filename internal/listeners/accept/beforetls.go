@@ -22,12 +22,12 @@ const (
 // A beforeTLS handles a new connection to a TLS port until its first byte arrives. Only then does the handshake start,
 // so a silent client costs no goroutine, and a client that sends plain HTTP gets a plain HTTP error.
 type beforeTLS struct {
-	c         *engine.Conn
-	client    netip.AddrPort // the address that a load balancer or tunnel has reported; zero if the peer is the client
-	worker    *front.Worker  // the worker of c's loop
-	shake     func(*engine.Conn) engine.Handler
-	deferring *atomic.Bool // see [Upgrade.HoldClients]
-	hello     []byte       // bytes received while the handshake is deferred
+	c              *engine.Conn
+	client         netip.AddrPort // the address that a load balancer or tunnel has reported; zero if the peer is the client
+	worker         *front.Worker  // the worker of c's loop
+	startHandshake func(*engine.Conn) engine.Handler
+	deferring      *atomic.Bool // see [Upgrade.HoldClients]
+	hello          []byte       // bytes received while the handshake is deferred
 
 	lacksCertificate func(hello []byte) bool // see [awaitsCertificate]; may be nil
 }
@@ -69,7 +69,7 @@ func (b *beforeTLS) retry() {
 
 func (b *beforeTLS) begin(hello []byte) {
 	b.hello = nil
-	h := b.shake(b.c)
+	h := b.startHandshake(b.c)
 	b.c.SetHandler(h)
 	h.Data(hello)
 }

@@ -49,5 +49,5 @@ func (t *routes) fallBack(exact *host, authority, path []byte, kind resolve.Kind
 // isInternal reports whether the URI of r addresses the gateway itself rather than a website: a tunnel endpoint, or a
 // balancer's target. kz:host.fallback never hides such a route, and such a route hides no other.
 func isInternal(r *front.Route) bool {
-	return r.Meeting != nil || r.Origins != nil && len(r.Origins.Balance) > 0
+	return r.Rendezvous != nil || r.Origins != nil && len(r.Origins.Balance) > 0
 }

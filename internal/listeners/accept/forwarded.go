@@ -39,7 +39,7 @@ func (f forwarded) RemoteAddr() netip.AddrPort { return f.client }
 
 // Peer implements [session.Transport].
 func (f forwarded) Peer() transport.Peer {
-	p := transport.Peer{NamedBy: f.by, Addr: f.client, Via: f.accepted, Trusted: f.trusted, Chain: f.chain, TLSChain: f.accepted.Peer().TLSChain}
+	p := transport.Peer{Source: f.by, Addr: f.client, Via: f.accepted, Trusted: f.trusted, Chain: f.chain, TLSChain: f.accepted.Peer().TLSChain}
 	switch f.by {
 	case transport.Preamble: // TLS passes through the load balancer, so the certificate is the client's
 		p.Chain = p.TLSChain
@@ -99,8 +99,8 @@ func (n proxies) client(peer netip.AddrPort, header func(name string) []string) 
 	if strings.Trim(strings.Join(common, ""), emptyElements) == "" {
 		common = common[:0]
 	}
-	a, _, inCommon := n.follow(peer, common, readCommon)
-	b, _, inStandard := n.follow(peer, standard, readStandard)
+	a, _, inCommon := n.follow(peer, common, readXForwardedFor)
+	b, _, inStandard := n.follow(peer, standard, readForwarded)
 	switch {
 	case strings.Join(standard, "") == "", common != nil && (inStandard == omitted || inStandard == withheld):
 		return a, inCommon == named
@@ -136,8 +136,8 @@ func (n proxies) follow(from netip.AddrPort, lines []string, read entryReader) (
 // emptyElements is the cutset that trims empty elements from a list (RFC 9110 §5.6.1.2).
 const emptyElements = ", \t"
 
-// readCommon is the entryReader of X-Forwarded-For. It skips empty elements.
-func readCommon(list []byte) (rest []byte, addr netip.AddrPort, f finding) {
+// readXForwardedFor is the entryReader of X-Forwarded-For. It skips empty elements.
+func readXForwardedFor(list []byte) (rest []byte, addr netip.AddrPort, f finding) {
 	rest, entry := headers.CutLastElement(bytes.Trim(list, emptyElements))
 	if addr, ok := parseNode(string(entry)); ok {
 		return rest, addr, named
@@ -145,8 +145,8 @@ func readCommon(list []byte) (rest []byte, addr netip.AddrPort, f finding) {
 	return rest, addr, unreadable
 }
 
-// readStandard is the entryReader of Forwarded (RFC 7239 §4). It skips empty elements (RFC 9110 §5.6.1.2).
-func readStandard(list []byte) (rest []byte, addr netip.AddrPort, f finding) {
+// readForwarded is the entryReader of Forwarded (RFC 7239 §4). It skips empty elements (RFC 9110 §5.6.1.2).
+func readForwarded(list []byte) (rest []byte, addr netip.AddrPort, f finding) {
 	rest, element := headers.CutLastElement(bytes.TrimRight(list, emptyElements))
 	value, count := headers.Param(element, "for")
 	node, _, _ := strings.Cut(string(value), ":_") // strip an obfuscated port
@@ -186,9 +186,9 @@ type proxyChain struct {
 
 // length returns the number of trusted proxies, according to the header that names the client. It is at least 1.
 func (c proxyChain) length() int {
-	name, read := headers.ForwardedFor, readCommon
+	name, read := headers.ForwardedFor, readXForwardedFor
 	if c.request.Count(name) == 0 {
-		name, read = headers.Forwarded, readStandard
+		name, read = headers.Forwarded, readForwarded
 	}
 	_, hops, _ := c.trusted.follow(c.last, login.ValuesOf(c.request)(name), read)
 	return max(hops, 1)

@@ -27,8 +27,8 @@ func (ls *Listeners) Holds(t session.Transport) bool {
 	return !shared
 }
 
-// Answering returns the number of open HTTP/2 connections, none of which can be transferred to the new process.
-func (ls *Listeners) Answering() (n int) {
+// HTTP2Conns returns the number of open HTTP/2 connections, none of which can be transferred to the new process.
+func (ls *Listeners) HTTP2Conns() (n int) {
 	for _, w := range ls.streams {
 		n += w.Count()
 	}
@@ -50,7 +50,7 @@ func (ls Upgrade) HoldClients() (release func()) {
 // It also waits until at most late HTTP/2 connections are open, since some may have negotiated HTTP/2 just before the
 // hold.
 func (ls Upgrade) AwaitHandshakes(ctx context.Context, late int) {
-	for ctx.Err() == nil && (ls.Engine.Shaking() > 0 || ls.Answering() > late) {
+	for ctx.Err() == nil && (ls.Engine.Shaking() > 0 || ls.HTTP2Conns() > late) {
 		ls.leaveHTTP2()
 		tasks.Pause(ctx, time.Millisecond)
 	}
@@ -62,20 +62,20 @@ func (ls Upgrade) Freeze(ctx context.Context, late int, steps ...func(*engine.Lo
 	for {
 		ls.AwaitHandshakes(ctx, late)
 		last := ctx.Err() != nil
-		var shaking atomic.Bool // a handshake has started since AwaitHandshakes returned
+		var inHandshake atomic.Bool // a handshake has started since AwaitHandshakes returned
 		all := []func(*engine.Loop){func(*engine.Loop) {
 			if !last && ls.Engine.Shaking() > 0 {
-				shaking.Store(true)
+				inHandshake.Store(true)
 			}
 		}}
 		for _, step := range steps {
 			all = append(all, func(l *engine.Loop) {
-				if !shaking.Load() {
+				if !inHandshake.Load() {
 					step(l)
 				}
 			})
 		}
-		if thaw, ok = ls.Engine.Freeze(all...); !ok || !shaking.Load() {
+		if thaw, ok = ls.Engine.Freeze(all...); !ok || !inHandshake.Load() {
 			return thaw, ok
 		}
 		thaw()
@@ -122,7 +122,7 @@ func needsEnd(c *engine.Conn, h engine.Handler) bool {
 func (p *Passage) EndLeftovers(l *engine.Loop) {
 	taken := p.taken()
 	l.Conns(func(fd int, c *engine.Conn, h engine.Handler) {
-		switch t, _, idle := front.Unanswered(h); {
+		switch t, _, idle := front.Replayable(h); {
 		case taken[fd] || !needsEnd(c, h):
 		case idle:
 			t.Close()

@@ -39,7 +39,7 @@ func withoutHTTP2(config *tls.Config, held func() bool) {
 	}
 }
 
-func (k *socket) hasPages() bool {
+func (k *socket) hasHTTPServices() bool {
 	for _, p := range k.ports {
 		if p.pages {
 			return true
@@ -52,10 +52,10 @@ func (k *socket) hasPages() bool {
 // handshake.
 const idleHTTP2 = 30 * time.Second
 
-// overHTTP2 returns the options for the HTTP/2 connections of a port.
-func (ls *Listeners) overHTTP2(p *port) *h2server.Options {
+// http2Options returns the options for the HTTP/2 connections of a port.
+func (ls *Listeners) http2Options(p *port) *h2server.Options {
 	return &h2server.Options{
-		Head: p.Head.MaxBytes, Idle: max(p.Idle, p.keep, idleHTTP2), GRPC: p.grpc,
+		MaxHeadBytes: p.Head.MaxBytes, IdleTimeout: max(p.Idle, p.keep, idleHTTP2), GRPC: p.grpc,
 		Open: func(s *h2server.Stream) session.Handler {
 			t := stream{s}
 			current := p.Current(t)
@@ -68,7 +68,7 @@ func (ls *Listeners) overHTTP2(p *port) *h2server.Options {
 		SendTimeout:   ls.Engine.SendTimeout(),
 		OnSendTimeout: func(c session.Transport) { c.(accepted).Loop().ReportSendTimeout(c.RemoteAddr()) },
 		OnPaced:       func(c session.Transport) { ls.pacing.report(ls.Log, c.RemoteAddr()) },
-		Broken: func(c session.Transport, err error) {
+		OnError: func(c session.Transport, err error) {
 			ls.Refused(&front.Refusal{Reason: front.BadRequest, Client: c, Err: err})
 		},
 	}
@@ -130,28 +130,28 @@ func (s stream) Move(*engine.Loop, []byte) { s.Abort() }
 
 // pair splices s to one end of a new socket pair, and returns the other end.
 func (s stream) pair() (accepted, error) {
-	b := &joint{stream: splice.End{Conn: s.Stream, Framed: true}}
+	b := &streamSplice{stream: splice.End{Conn: s.Stream, Framed: true}}
 	splice.Join(&b.stream, &b.End)
-	far, err := s.Loop().Pair(b.open)
+	other, err := s.Loop().Pair(b.open)
 	if err != nil {
 		return nil, err
 	}
 	s.SetTimeout(0)
 	s.SetHandler(&b.stream)
 	s.Resume()
-	return forwarded{accepted: far, client: s.RemoteAddr(), chain: CertificateOn(s), by: transport.HTTP2}, nil
+	return forwarded{accepted: other, client: s.RemoteAddr(), chain: CertificateOn(s), by: transport.HTTP2}, nil
 }
 
-// A joint splices a stream to a socket on its loop, and is the handler of the socket.
-type joint struct {
+// A streamSplice splices a stream to a socket on its loop, and is the handler of the socket.
+type streamSplice struct {
 	splice.End
 	stream splice.End
 }
 
-func (b *joint) open(c *engine.Conn) engine.Handler {
+func (b *streamSplice) open(c *engine.Conn) engine.Handler {
 	b.Conn = c
 	return b
 }
 
 // EOF ends the stream, because the request's handler half-closes the socket only after the response.
-func (b *joint) EOF() { b.Close() }
+func (b *streamSplice) EOF() { b.Close() }

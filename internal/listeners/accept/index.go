@@ -16,14 +16,14 @@ import (
 // all. It is immutable.
 type Index struct {
 	cfg       *conf.Config
-	neighbors map[site]*pathTable[neighbor]
+	neighbors map[hostPort]*pathTable[neighbor]
 	secure    map[siblingKey]*conf.Accept
 	byLoosest []looseAccept       // sorted by path
 	responses *front.OwnResponses // the responses of service-defaults; nil if it sets none
 }
 
-// A site is a host and a port. Ports 80 and 443 count as the same, since backends redirect from http to https.
-type site struct {
+// A hostPort is a host and a port. Ports 80 and 443 count as the same, since backends redirect from http to https.
+type hostPort struct {
 	host string // a host name, or one of the constants below
 	port int
 }
@@ -33,14 +33,14 @@ const (
 	everyHost    = "*" // lists the accepts of all hosts
 )
 
-func siteOf(u conf.URI) site {
+func hostPortOf(u conf.URI) hostPort {
 	if u.Anywhere() {
 		u.Host = wildcardHost
 	}
 	if u.Port == 443 {
 		u.Port = 80
 	}
-	return site{u.Host, u.Port}
+	return hostPort{u.Host, u.Port}
 }
 
 type neighbor struct{ written, escaped string }
@@ -62,7 +62,7 @@ type looseAccept struct {
 
 // NewIndex indexes the accepts of cfg.
 func NewIndex(cfg *conf.Config) *Index {
-	x := &Index{cfg: cfg, neighbors: make(map[site]*pathTable[neighbor]), secure: make(map[siblingKey]*conf.Accept)}
+	x := &Index{cfg: cfg, neighbors: make(map[hostPort]*pathTable[neighbor]), secure: make(map[siblingKey]*conf.Accept)}
 	x.responses = defaultResponses(cfg.Responses)
 	for _, s := range cfg.Services {
 		for _, a := range slices.Backward(s.Accepts) { // the first sibling wins
@@ -82,8 +82,8 @@ func (x *Index) addNeighbor(u conf.URI) {
 	if err != nil || u.Raw() {
 		return
 	}
-	n, own := neighbor{u.Path, parsed.EscapedPath()}, siteOf(u)
-	for _, at := range []site{own, {everyHost, own.port}} {
+	n, own := neighbor{u.Path, parsed.EscapedPath()}, hostPortOf(u)
+	for _, at := range []hostPort{own, {everyHost, own.port}} {
 		if x.neighbors[at] == nil {
 			x.neighbors[at] = new(pathTable[neighbor])
 		}
@@ -96,10 +96,10 @@ func (x *Index) addNeighbor(u conf.URI) {
 // Neighbors returns a function that lists the other accepts with the host and port of a that may cover a path. All paths
 // are escaped.
 func (x *Index) Neighbors(a *conf.Accept) func(path string) []string {
-	own := siteOf(a.URI)
-	tables := []*pathTable[neighbor]{x.neighbors[own], x.neighbors[site{wildcardHost, own.port}]}
+	own := hostPortOf(a.URI)
+	tables := []*pathTable[neighbor]{x.neighbors[own], x.neighbors[hostPort{wildcardHost, own.port}]}
 	if own.host == wildcardHost {
-		tables = []*pathTable[neighbor]{x.neighbors[site{everyHost, own.port}]}
+		tables = []*pathTable[neighbor]{x.neighbors[hostPort{everyHost, own.port}]}
 	}
 	tables = slices.DeleteFunc(tables, func(t *pathTable[neighbor]) bool { return t == nil })
 	return func(path string) (paths []string) {

@@ -26,7 +26,7 @@ type KeptStream struct {
 	BackEnd netip.AddrPort        // of a socket for datagrams; zero for others
 	Paused  bool                  // and nobody reads from that
 	Joined  int                   // number of the stream to which it passes everything on, counted from 1; see [engine.Joined]
-	Nobody  bool                  // it is no client's, though it has come to an accept: see [OfNoClient]
+	Nobody  bool                  // it is no client's, though it has come to an accept: see [TunnelPassage]
 }
 
 // A Passage takes the connections of one loop into the new process: one side
@@ -51,23 +51,23 @@ type Passage struct {
 }
 
 // Keep implements [session.Passage].
-func (p *Passage) Keep(t session.Transport) (int, bool) {
+func (p *Passage) Save(t session.Transport) (int, bool) {
 	if t == nil {
 		return len(p.Streams) - 1, false
 	}
 	var s KeptStream
 	ok := false
 	for peer := t.Peer(); peer.Via != nil; peer = t.Peer() {
-		if peer.NamedBy == transport.HTTP2 {
+		if peer.Source == transport.HTTP2 {
 			p.Refused = "HTTP/2"
 			return len(p.Streams) - 1, false
 		}
-		s.Proxied, s.ByProxy = peer.NamedBy == transport.Preamble, s.ByProxy || peer.NamedBy == transport.Header
+		s.Proxied, s.ByProxy = peer.Source == transport.Preamble, s.ByProxy || peer.Source == transport.Header
 		s.Client, t = peer.Addr, peer.Via
 	}
 	switch at := t.(type) {
 	case *dialer.OverTLS:
-		return p.Keep(at.Transport)
+		return p.Save(at.Transport)
 	case *engine.Conn:
 		s.Conn, ok = at.Keep()
 	case *engine.TLS:
@@ -94,7 +94,7 @@ func (p *Passage) Keep(t session.Transport) (int, bool) {
 	return len(p.Streams) - 1, ok
 }
 
-// Reads is for [session.Reads].
+// Reads is for [session.CanReadSnapshot].
 func (p *Passage) Reads(version byte) bool { return p.Version == 0 || p.Version >= version }
 
 // Continue implements [session.Passage].
@@ -163,17 +163,17 @@ func (p *Passage) KeepRest(l *engine.Loop) (requests, arrivals []KeptRequest, en
 			return
 		}
 		streams := len(p.Streams)
-		switch at, read, ok := front.Unanswered(h); {
+		switch at, read, ok := front.Replayable(h); {
 		case c.Closing():
-			if n, ok := p.Keep(c); ok {
+			if n, ok := p.Save(c); ok {
 				endings = append(endings, n)
 			}
 		case engine.Joined(h) != nil:
 			if fd < 0 {
-				p.keepJoint(c, engine.Joined(h))
+				p.saveSpliced(c, engine.Joined(h))
 			}
 		case ok:
-			if n, ok := p.Keep(at); ok {
+			if n, ok := p.Save(at); ok {
 				requests = append(requests, KeptRequest{n, read, front.SnapshotAdmission(h)})
 			}
 		default:
@@ -217,7 +217,7 @@ func (p *Passage) ResumeRest(requests, arrivals []KeptRequest, endings []int) (k
 			p.Loop.Continue(&p.Streams[n].Conn, nil, nil)
 		})
 	}
-	p.resumeJoints()
+	p.restoreSpliced()
 	p.dropRest()
 	return len(p.Streams) - p.lost.streams, p.lost.clients
 }
@@ -242,7 +242,7 @@ func (p *Passage) keepArrival(c *engine.Conn, h engine.Handler, list *[]KeptRequ
 	default:
 		return
 	}
-	if n, ok := p.Keep(c); ok {
+	if n, ok := p.Save(c); ok {
 		p.Streams[n].Client, p.Streams[n].Proxied = s.Client, s.Proxied
 		q.Stream = n
 		*list = append(*list, q)

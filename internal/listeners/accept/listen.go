@@ -129,7 +129,7 @@ func (ls *Listeners) openOn(k *socket) func(accepted) engine.Handler {
 // openStream serves a connection of a non-HTTP accept, if the client is admitted.
 func (ls *Listeners) openStream(k *socket, c accepted) engine.Handler {
 	w, client := ls.Workers[c.Loop().Index()], c
-	if trusted := proxies(k.owner.AcceptOptions.TrustedProxies); k.raw.Guard != nil && trusted.trust(c.RemoteAddr().Addr()) {
+	if trusted := proxies(k.owner.AcceptOptions.TrustedProxies); k.raw.Authenticator != nil && trusted.trust(c.RemoteAddr().Addr()) {
 		client = forwarded{accepted: c, client: c.RemoteAddr()} // a proxy's certificate does not log its client in
 	}
 	req, claim, why := w.AdmitStream(client, k.raw)
@@ -138,8 +138,8 @@ func (ls *Listeners) openStream(k *socket, c accepted) engine.Handler {
 		k.counts.refused(why)
 		c.CloseFast()
 		return session.Ignore{}
-	case k.raw.Meeting != nil:
-		return k.raw.Meeting.Meet(c)
+	case k.raw.Rendezvous != nil:
+		return k.raw.Rendezvous.AcceptTunnel(c)
 	}
 	if req.Client = c; k.accept.URI.Scheme == "udp" { // datagrams that arrive through a reverse tunnel
 		return w.AcceptDatagramStream(req, &k.raw.Route, claim)
@@ -183,7 +183,7 @@ func (ls *Listeners) Close() {
 
 // Stop waits for the HTTP/2 connections to end, and for the goroutines that read UDP sockets.
 func (ls *Listeners) Stop(ctx context.Context) {
-	if ls.lineage == nil { // Run was never called
+	if ls.sharedState == nil { // Run was never called
 		return
 	}
 	defer ls.readers.Wait()

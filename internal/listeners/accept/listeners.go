@@ -44,7 +44,7 @@ type Listeners struct {
 	Options
 	Engine  *engine.Engine
 	Workers []*front.Worker // by loop index
-	*lineage
+	*sharedState
 
 	sockets          []*socket
 	unopened         []*socket // the sockets that Listen has failed to open
@@ -53,7 +53,7 @@ type Listeners struct {
 	filtersAddresses bool                           // some service allows or denies client networks
 	serviceURLs      urlCache
 	anyPortOf        map[*front.Route]*port // one of the ports at which each route is bound
-	both             map[uint16]bool        // the ports on which one socket for [::] also accepts IPv4
+	dualStack        map[uint16]bool        // the ports on which one socket for [::] also accepts IPv4
 	mayHaveOwners    bool                   // a request may be subject to the rules of several routes; see owners.go
 	verifiesClients  bool                   // a socket asks for client certificates
 	binding          sync.Mutex             // guards the listeners of the sockets, and closed; loops never take it
@@ -65,7 +65,7 @@ type Listeners struct {
 
 // Run attaches the listeners to the engine and to the workers that serve their connections.
 func (ls *Listeners) Run(e *engine.Engine, workers []*front.Worker) {
-	ls.Engine, ls.Workers, ls.lineage = e, workers, new(lineage)
+	ls.Engine, ls.Workers, ls.sharedState = e, workers, new(sharedState)
 	ls.current.Store(ls)
 	for _, w := range workers {
 		ls.streams = append(ls.streams, h2server.NewWorker(w.Loop))
@@ -76,7 +76,7 @@ func (ls *Listeners) Run(e *engine.Engine, workers []*front.Worker) {
 func (ls *Listeners) planHTTP2() {
 	for _, k := range ls.sockets {
 		for _, p := range k.ports {
-			p.http2, p.StreamOf = ls.overHTTP2(p), bareStream
+			p.http2, p.StreamOf = ls.http2Options(p), bareStream
 			if !p.tls && (p.h2c || p.grpc) {
 				p.OpenHTTP2 = func(t session.Transport) session.Handler {
 					return ls.streams[t.(accepted).Loop().Index()].Open(t, p.http2)

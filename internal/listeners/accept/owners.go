@@ -25,7 +25,7 @@ import (
 // for the service c.
 func OwnershipOf(r *front.Route, c *conf.Service, a *conf.Accept, earlier []*front.Route) *resolve.Ownership {
 	site, limits := cmp.Or(c.Site, c), r.Options.Clients
-	o := &resolve.Ownership{Service: site.Name, IsForSite: c.Site != nil, IsForAnyHost: a.URI.Anywhere()}
+	o := &resolve.Ownership{Service: site.Name, IsForHTTPProxy: c.Site != nil, IsForAnyHost: a.URI.Anywhere()}
 	if site.Name == "" {
 		o.Service = site.Pos.String()
 	}
@@ -86,8 +86,8 @@ func routesBehind(ls *Listeners, balancer conf.URI) (behind []*front.Route) {
 	return behind
 }
 
-// choosesClients reports whether r restricts its clients, by a login or by allowed and denied networks.
-func choosesClients(r *front.Route) bool {
+// restrictsClients reports whether r restricts its clients, by a login or by allowed and denied networks.
+func restrictsClients(r *front.Route) bool {
 	l := r.Options.Clients
 	return r.NeedsLogin() || l != nil && len(l.Allow)+len(l.Deny) > 0
 }
@@ -200,15 +200,15 @@ func (s *ownerSearch) searchByName(end *host) (ok bool) {
 func (s *ownerSearch) searchHost(h *host) (serves, ok bool) {
 	route := s.routeAt(h)
 	serves = s.servesPath(h, route)
-	for route != nil && s.add(route) && !s.leadsWhereOwnDoes(route) {
+	for route != nil && s.add(route) && !s.hasSameBackend(route) {
 		route = h.above(route, s.kind)
 	}
 	return serves, (route == nil || s.add(route)) && s.searchBelow(h, route)
 }
 
-// leadsWhereOwnDoes reports whether r leads to the same backend as the route that serves the request. Only then does r
+// hasSameBackend reports whether r leads to the same backend as the route that serves the request. Only then does r
 // exempt the request from the rules of the accepts above r.
-func (s *ownerSearch) leadsWhereOwnDoes(r *front.Route) bool {
+func (s *ownerSearch) hasSameBackend(r *front.Route) bool {
 	a, b := r.Ownership, s.own.Ownership
 	return a == nil || b == nil || len(a.Backends)+len(b.Backends) == 0 || a.SharesBackend(b) || s.balancesOwn(r)
 }
@@ -283,42 +283,42 @@ func (s *ownerSearch) isClaimedBy(c *claimant, literal *front.Route, rest []byte
 		return true
 	case matches(c.path, []byte(literal.Path)):
 		// literal is an explicit exception below c, but /chat still owns the WebSockets of /chat/.
-		return c.kind == resolve.KindWebSocket && literal.Site != nil && len(literal.Path) == len(c.path)+len("/") && depthOf(rest) == 0
+		return c.kind == resolve.KindWebSocket && literal.Handler != nil && len(literal.Path) == len(c.path)+len("/") && depthOf(rest) == 0
 	case string(s.path) == literal.Path && strings.TrimSuffix(c.path, "/") == literal.Path:
 		// A request for exactly /chat does not belong to /chat/.
 		return false
 	}
 	// Of two accepts that differ only in spelling, such as /Admin/ and /admin/, each keeps its own responses and limits.
-	return choosesClients(c.route) || len(c.route.Origins.Constraints) > 0 || c.depth > depthOf([]byte(literal.Path))
+	return restrictsClients(c.route) || len(c.route.Origins.Constraints) > 0 || c.depth > depthOf([]byte(literal.Path))
 }
 
 // addClaimant adds the route of c as an owner. If every interpretation that matches c also matches a deeper accept that
 // restricts its clients, that accept may be added instead. An unrestricted deeper accept is an exception only for the
 // exact spelling of its path.
 func (s *ownerSearch) addClaimant(h *host, c *claimant, last readings.Segment, rest []byte) (ok bool) {
-	if last.IsInDoubt || last.EndsPath {
+	if last.IsAmbiguous || last.EndsPath {
 		return s.add(c.route)
 	}
 	var buf [128]byte
 	prefix := strings.TrimSuffix(c.path, "/")
 	path := append(append(append(buf[:0], prefix...), '/'), rest[:min(len(rest), h.bindings.longest()+1)]...)
-	deeper := h.choosingBelow(path, len(prefix), s.kind)
+	deeper := h.restrictedBelow(path, len(prefix), s.kind)
 	if spelled := s.path[:min(len(s.path), len(prefix))]; deeper == nil && string(spelled) != prefix && http1.EqualFold(spelled, prefix) {
 		// Only a server that ignores case would match c.
 		path = http1.AppendLower(path[:len(prefix)], path[len(prefix):])
-		deeper = h.choosingBelow(path, len(prefix), s.kind)
+		deeper = h.restrictedBelow(path, len(prefix), s.kind)
 	}
-	if deeper != nil && s.leadsWhereOwnDoes(deeper) {
+	if deeper != nil && s.hasSameBackend(deeper) {
 		return s.add(deeper)
 	}
 	return s.add(c.route)
 }
 
-// choosingBelow returns the route of path if that route restricts its clients and lies strictly below the first prefix
+// restrictedBelow returns the route of path if that route restricts its clients and lies strictly below the first prefix
 // bytes of path. Otherwise it returns nil.
-func (h *host) choosingBelow(path []byte, prefix int, kind resolve.Kind) *front.Route {
+func (h *host) restrictedBelow(path []byte, prefix int, kind resolve.Kind) *front.Route {
 	r := h.ownerOf(path, kind)
-	if r == nil || len(r.Path) <= prefix+len("/") || !choosesClients(r) || !below(path, strings.TrimSuffix(r.Path, "/")) {
+	if r == nil || len(r.Path) <= prefix+len("/") || !restrictsClients(r) || !below(path, strings.TrimSuffix(r.Path, "/")) {
 		return nil
 	}
 	return r

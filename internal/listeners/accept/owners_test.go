@@ -22,9 +22,9 @@ func bound(accepts ...string) (r *routes, byName map[string]*front.Route) {
 	r, byName = newRoutes(), make(map[string]*front.Route)
 	for _, a := range accepts {
 		kind, path := resolve.KindHTTP, a[strings.IndexByte(a, '/'):]
-		route := &front.Route{Route: session.Route{Accept: a, Path: path}, Site: echo.Site{}, Origins: &origin.Policy{}}
+		route := &front.Route{Route: session.Route{Accept: a, Path: path}, Handler: echo.HTTPHandler{}, Origins: &origin.Policy{}}
 		if strings.HasPrefix(a, "ws") {
-			kind, route.Site = resolve.KindWebSocket, nil
+			kind, route.Handler = resolve.KindWebSocket, nil
 		}
 		if strings.Contains(a, "!") {
 			route.Origins.Constraints = []origin.Constraint{{Origin: "https://app.example:443", Methods: []string{"GET", "POST"}}}

@@ -66,7 +66,7 @@ func identityOf(t session.Transport, reloaded *Listeners) identity {
 	if chain := CertificateOn(t); chain != nil {
 		id.certificate = chain[0].Subject.CommonName
 	}
-	id.trusted, id.byHeader = t.Peer().Trusted, t.Peer().NamedBy == transport.Header
+	id.trusted, id.byHeader = t.Peer().Trusted, t.Peer().Source == transport.Header
 	if proxy, ok := (Reassessment{reloaded}).untrustedProxy(t); ok {
 		id.proxy = proxy.Addr().String()
 	}

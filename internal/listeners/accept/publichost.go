@@ -230,7 +230,7 @@ func (t *routes) appendOwnersAt(dst []*front.Route, own *front.Route, host, path
 // rest, at the same host. Forging that host then gains the client nothing. It is always false for an http.proxy, whose
 // balancer redirects.
 func (s *ownerSearch) isOpenAt(path string, rest []byte) bool {
-	if s.own.Site != nil || s.own.Ownership.IsForSite {
+	if s.own.Handler != nil || s.own.Ownership.IsForHTTPProxy {
 		return false
 	}
 	kind := resolve.KindWebSocket
@@ -243,7 +243,7 @@ func (s *ownerSearch) isOpenAt(path string, rest []byte) bool {
 
 // isOpenBalancer reports whether r, a route of c, is a balancer that may serve or relay any client without a redirect.
 func isOpenBalancer(r *front.Route, c *conf.Service) bool {
-	return c.Balancer != nil && c.Balancer.Mode != conf.RedirectAll && !choosesClients(r)
+	return c.Balancer != nil && c.Balancer.Mode != conf.RedirectAll && !restrictsClients(r)
 }
 
 // searchBalancers adds the owners of a request that its client has sent to one of balancers. rest is the part of the

@@ -61,12 +61,12 @@ func (ls Reassessment) untrustedProxy(t session.Transport) (proxy netip.AddrPort
 	if peer.Via == nil {
 		return proxy, false
 	}
-	if proxy, found = ls.untrustedProxy(peer.Via); found || peer.NamedBy != transport.Header && peer.NamedBy != transport.Preamble {
+	if proxy, found = ls.untrustedProxy(peer.Via); found || peer.Source != transport.Header && peer.Source != transport.Preamble {
 		return proxy, found
 	}
 	proxy = peer.Via.RemoteAddr()
 	switch k, p := ls.portAt(t.LocalAddr()); {
-	case peer.NamedBy == transport.Header:
+	case peer.Source == transport.Header:
 		return proxy, p != nil && !p.proxies.trust(proxy.Addr())
 	case k != nil && engine.PipeName(k.addr) == "":
 		// A tunnel always reports its clients' addresses, regardless of trusted proxies.

@@ -22,11 +22,11 @@ func (x *Index) SetResponses(r *front.Route, s *conf.Service) {
 		}
 		regular, always = regular.Only(applies), always.Only(applies)
 	}
-	r.Response, r.SiteResponse = EditOf(regular), EditOf(regular)
+	r.Response, r.HandlerResponse = EditOf(regular), EditOf(regular)
 	if s.Proxy != nil || s.HTTPProxy != nil { // their handlers generate errors, or pass responses on unchanged
-		r.SiteResponse = EditOf(always)
+		r.HandlerResponse = EditOf(always)
 	}
-	r.NoServer = r.NoServer || s.HTTPProxy == nil && r.Response.Drops([]byte("Server")) || r.SiteResponse.Drops([]byte("Server"))
+	r.NoServer = r.NoServer || s.HTTPProxy == nil && r.Response.Drops([]byte("Server")) || r.HandlerResponse.Drops([]byte("Server"))
 	if x.responses != nil || len(s.Responses.ErrorPages) > 0 || s.Balancer != nil && r.Response != nil {
 		r.Responses = newOwnResponses(always, x.responses, s.Responses.ErrorPages)
 	}

@@ -39,7 +39,7 @@ func (p ClientPorts) Retire(needsPort func(*session.Route) bool) (closed []strin
 }
 
 // servesWhileDraining reports whether r serves new clients even while its member refuses new sessions.
-func servesWhileDraining(r *front.Route) bool { return r.Site != nil || r.Balancer != nil }
+func servesWhileDraining(r *front.Route) bool { return r.Handler != nil || r.Balancer != nil }
 
 // HasHandshakes reports whether a client of a retired port may still be setting up its session: in its PROXY header,
 // its TLS handshake or its WebSocket handshake. It visits every connection, and closes the idle ones as

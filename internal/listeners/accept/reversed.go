@@ -57,7 +57,7 @@ func (in *Inlet) Open(c *engine.Conn, client netip.AddrPort) engine.Handler {
 // SocketOf strips the wrappers that give t a proxied client's address. It returns nil for an HTTP/2 stream.
 func SocketOf(t session.Transport) session.Transport {
 	switch p := t.Peer(); {
-	case p.NamedBy == transport.HTTP2:
+	case p.Source == transport.HTTP2:
 		return nil
 	case p.Via != nil:
 		return SocketOf(p.Via)
@@ -81,30 +81,30 @@ func (p *Passage) Carry(fd int, x *engine.Carried) {
 	p.carried = append(p.carried, x)
 }
 
-// OfNoClient is the [Passage] for the connections of reverse tunnels, which do not count as lost clients if they are
+// TunnelPassage is the [Passage] for the connections of reverse tunnels, which do not count as lost clients if they are
 // not restored.
-type OfNoClient struct{ *Passage }
+type TunnelPassage struct{ *Passage }
 
-// Keep implements [session.Passage].
-func (p OfNoClient) Keep(t session.Transport) (int, bool) {
-	n, ok := p.Passage.Keep(t)
+// Save implements [session.Passage].
+func (p TunnelPassage) Save(t session.Transport) (int, bool) {
+	n, ok := p.Passage.Save(t)
 	if ok {
 		p.Streams[n].Nobody = true
 	}
 	return n, ok
 }
 
-// keepJoint saves a socketless conn and the socket that it is spliced to.
-func (p *Passage) keepJoint(c, socket *engine.Conn) {
-	if n, ok := p.Keep(c); ok {
-		if other, ok := p.Keep(socket); ok {
+// saveSpliced saves a socketless conn and the socket that it is spliced to.
+func (p *Passage) saveSpliced(c, socket *engine.Conn) {
+	if n, ok := p.Save(c); ok {
+		if other, ok := p.Save(socket); ok {
 			p.Streams[n].Joined = other + 1
 		}
 	}
 }
 
-// resumeJoints restores what keepJoint has saved.
-func (p *Passage) resumeJoints() {
+// restoreSpliced restores what saveSpliced has saved.
+func (p *Passage) restoreSpliced() {
 	for i := range p.Streams {
 		if other := p.Streams[i].Joined - 1; other >= 0 && other < len(p.Streams) {
 			p.Resumed[i], p.Resumed[other] = true, true

@@ -102,7 +102,7 @@ func (r *rig) addRoutes(dir string) {
 	r.addProxy("/stream/", &front.Route{Origins: open, Resumption: grace}, httpproxy.Options{
 		Upstream: upstream.Options{Policy: upstream.Hash, Sticky: upstream.Sticky{Query: "room"}},
 	})
-	r.add("/files/", resolve.KindHTTP, &front.Route{Origins: anyPage, Hosts: hosts, Site: files, Compresses: true})
+	r.add("/files/", resolve.KindHTTP, &front.Route{Origins: anyPage, Hosts: hosts, Handler: files, Compresses: true})
 	r.add("/socket", resolve.KindWebSocket, &front.Route{
 		Route:   session.Route{Service: echo.New(echo.Options{}), Options: session.Options{Limits: wsproto.Limits{MaxMessage: 128 << 10}}},
 		Origins: open, Resumption: grace,
@@ -116,7 +116,7 @@ func (r *rig) addProxy(path string, route *front.Route, o httpproxy.Options) {
 	o.Resources = func() httpproxy.Resources { return resources }
 	h := httpproxy.New(o)
 	r.t.Cleanup(h.Stop)
-	route.IsHTTPProxy, route.Site = true, h.At(&url.URL{Scheme: "http", Host: "h", Path: path}, nil)
+	route.IsHTTPProxy, route.Handler = true, h.At(&url.URL{Scheme: "http", Host: "h", Path: path}, nil)
 	r.add(path, resolve.KindHTTP, route)
 }
 

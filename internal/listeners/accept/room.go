@@ -5,7 +5,7 @@ package accept
 func (ls *Listeners) passing() int {
 	n := ls.Engine.Shaking()
 	for _, w := range ls.Workers {
-		n += w.Silent()
+		n += w.NewConns()
 	}
 	for _, w := range ls.streams {
 		n += w.Silent()

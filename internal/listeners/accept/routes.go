@@ -169,7 +169,7 @@ func (h *host) choose(path []byte, kind resolve.Kind) (*front.Route, []byte) {
 	if kind == resolve.KindHTTP || route != nil && (len(rest) == 0 || string(rest) == "/") {
 		return route, rest
 	}
-	if http, below := h.longest(path, resolve.KindHTTP); route == nil || http != nil && http.Site != nil && len(below) < len(rest) {
+	if http, below := h.longest(path, resolve.KindHTTP); route == nil || http != nil && http.Handler != nil && len(below) < len(rest) {
 		return http, below
 	}
 	return route, rest

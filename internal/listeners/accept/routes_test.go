@@ -83,7 +83,7 @@ func TestClientWithoutHost(t *testing.T) {
 
 // TestUpgradesFindTheirWay holds docs/dev/decisions.md, "An upgrade may belong to an HTTP service".
 func TestUpgradesFindTheirWay(t *testing.T) {
-	ws, deep, http := &front.Route{Route: session.Route{Name: "ws"}}, &front.Route{Route: session.Route{Name: "deep"}}, &front.Route{Route: session.Route{Name: "http"}, Site: echo.Site{}}
+	ws, deep, http := &front.Route{Route: session.Route{Name: "ws"}}, &front.Route{Route: session.Route{Name: "deep"}}, &front.Route{Route: session.Route{Name: "http"}, Handler: echo.HTTPHandler{}}
 	at := []byte("h:80")
 	r := newRoutes()
 	u := conf.URI{Host: "h", Port: 80}

@@ -18,8 +18,8 @@ type rootServer interface {
 
 // ServesRoot returns [front.Route].ServesRoot for r, the route of a. The last argument is the HTTP handler of r, or
 // nil.
-func ServesRoot(r *front.Route, c *conf.Service, a *conf.Accept, site httpsite.Site) func(method []byte) bool {
-	if s, ok := site.(rootServer); ok {
+func ServesRoot(r *front.Route, c *conf.Service, a *conf.Accept, handler httpsite.Handler) func(method []byte) bool {
+	if s, ok := handler.(rootServer); ok {
 		return s.ServesRoot
 	}
 	switch {

@@ -127,7 +127,7 @@ func (ls *Listeners) newPort(secure bool) *port {
 	routes := &front.Routes{Router: p.routes, Policies: p.policies.files, Bridge: ls.Bridge, Confines: p.confines, UnusedLengths: math.MaxUint64}
 	routes.AppendOwnersAt = p.routes.appendOwnersAt
 	if ls.ACME != nil {
-		routes.Proof = ls.ACME.Answer
+		routes.ACMEResponse = ls.ACME.Answer
 	}
 	p.Routes.Store(routes)
 	return p
@@ -166,10 +166,10 @@ func (ls *Listeners) Plan() error {
 		}
 	}
 	all = append(all, below...) // the socket of a name has the options of that name's own accept
-	ls.both = make(map[uint16]bool)
+	ls.dualStack = make(map[uint16]bool)
 	for _, x := range all {
 		if x.addr.Addr() == netip.IPv6Unspecified() && x.accept.Bind.Host != "" && !x.accept.Bind.IsOwnName() && x.accept.URI.Scheme != "udp" {
-			ls.both[x.addr.Port()] = true
+			ls.dualStack[x.addr.Port()] = true
 		}
 	}
 	slices.SortStableFunc(all, func(a, b spot) int { return cmp.Compare(b.width(), a.width()) })
@@ -204,7 +204,7 @@ func (ls *Listeners) place(x placed, addr netip.AddrPort) error {
 	udp := a.URI.Scheme == "udp" && !a.Reversed
 	sock, local := ls.socketFor(addr, udp)
 	if sock == nil {
-		ipv6Only := addr.Addr() == netip.IPv6Unspecified() && !udp && !ls.both[addr.Port()]
+		ipv6Only := addr.Addr() == netip.IPv6Unspecified() && !udp && !ls.dualStack[addr.Port()]
 		sock = &socket{addr: addr, ipv6Only: ipv6Only, udp: udp, ports: make(map[netip.Addr]*port), owner: s, accept: a}
 		sock.counts = registry.Lookup[socketCounts](ls.Scope, socketKey{addr, udp})
 		ls.sockets, ls.socketAt[socketKey{addr, udp}] = append(ls.sockets, sock), sock
@@ -260,7 +260,7 @@ func (ls *Listeners) bindAccept(p *port, c *conf.Service, a *conf.Accept) error 
 	if err != nil {
 		return err
 	}
-	p.widen(&c.AcceptOptions, r.Site != nil, ls.Config.Gateway.FirstByteTimeout == 0)
+	p.widen(&c.AcceptOptions, r.Handler != nil, ls.Config.Gateway.FirstByteTimeout == 0)
 	p.grpc, p.h2c = p.grpc || c.IsGRPC(), p.h2c || c.AcceptOptions.CleartextHTTP2
 	p.Head.DotSegments = p.Head.DotSegments || r.ForwardsDots
 	if r.Balancer != nil {
@@ -278,7 +278,7 @@ func (ls *Listeners) bindAccept(p *port, c *conf.Service, a *conf.Accept) error 
 
 func bindingOf(a *conf.Accept, r *front.Route) binding {
 	kind := resolve.KindHTTP
-	if balance.ClassOf(a.URI.Scheme) == balance.WS && r.Site == nil {
+	if balance.ClassOf(a.URI.Scheme) == balance.WS && r.Handler == nil {
 		kind = resolve.KindWebSocket
 	}
 	return binding{path: a.URI.Path, kind: kind, route: r}

@@ -107,7 +107,9 @@ func TestDeferredHandshakeBeginsWhenTheUpgradeIsCalledOff(t *testing.T) {
 	}
 	connect := func(hello string) *engine.Carried {
 		x := l.Carry(nopCarrier{})
-		x.Accept(nopCarrier{}.Addr(), func(c *engine.Conn) engine.Handler { return &beforeTLS{c: c, shake: shake, deferring: &deferring} })
+		x.Accept(nopCarrier{}.Addr(), func(c *engine.Conn) engine.Handler {
+			return &beforeTLS{c: c, startHandshake: shake, deferring: &deferring}
+		})
 		x.Receive([]byte(hello))
 		return x
 	}

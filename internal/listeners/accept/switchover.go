@@ -16,8 +16,8 @@ import (
 	"github.com/kzfast/kzfast/internal/session"
 )
 
-// A lineage holds the state that the listeners of all generations of a process share.
-type lineage struct {
+// A sharedState holds the state that the listeners of all generations of a process share.
+type sharedState struct {
 	current atomic.Pointer[Listeners]
 	streams []*h2server.Worker // by loop index
 	readers sync.WaitGroup     // the goroutines that read UDP sockets
@@ -30,8 +30,8 @@ type lineage struct {
 type Switchover struct {
 	From, To *Listeners
 
-	kept  map[*socket]*socket // maps a new socket to the old one whose listener it reuses
-	bound []*socket           // the new sockets that Bind has opened
+	reused map[*socket]*socket // maps a new socket to the old one whose listener it reuses
+	bound  []*socket           // the new sockets that Bind has opened
 }
 
 // Obstacle describes the change that requires a new process, or returns "" if there is none. That is a changed UDP
@@ -42,15 +42,15 @@ func (s *Switchover) Obstacle() string {
 			return old.udp && old.addr.Port() == k.addr.Port() &&
 				(old.addr == k.addr || old.addr.Addr().IsUnspecified() || k.addr.Addr().IsUnspecified())
 		}
-		if old := s.From.socketAt[socketKey{k.addr, k.udp}]; k.udp && (old == nil || !k.isLike(old)) && slices.ContainsFunc(s.From.sockets, overlaps) {
+		if old := s.From.socketAt[socketKey{k.addr, k.udp}]; k.udp && (old == nil || !k.canReuse(old)) && slices.ContainsFunc(s.From.sockets, overlaps) {
 			return fmt.Sprintf("the address or interface of UDP port %d has changed", k.addr.Port())
 		}
 	}
 	return ""
 }
 
-// isLike reports whether k can reuse the open sockets of old.
-func (k *socket) isLike(old *socket) bool {
+// canReuse reports whether k can reuse the open sockets of old.
+func (k *socket) canReuse(old *socket) bool {
 	switch {
 	case k.udp != old.udp || k.addr != old.addr:
 		return false
@@ -65,20 +65,20 @@ func (k *socket) isLike(old *socket) bool {
 func (s *Switchover) Bind() error {
 	from, to := s.From, s.To
 	from.binding.Lock()
-	to.lineage, to.Workers = from.lineage, from.Workers
+	to.sharedState, to.Workers = from.sharedState, from.Workers
 	to.planHTTP2()
-	s.kept = make(map[*socket]*socket)
+	s.reused = make(map[*socket]*socket)
 	var replaced []*engine.Listener
 	for _, old := range from.sockets {
 		switch k := to.socketAt[socketKey{old.addr, old.udp}]; {
-		case k != nil && k.isLike(old) && (old.listener != nil || old.datagrams != nil && old.datagrams.Stay()):
-			s.kept[k] = old
+		case k != nil && k.canReuse(old) && (old.listener != nil || old.datagrams != nil && old.datagrams.Stay()):
+			s.reused[k] = old
 		case old.listener != nil:
 			replaced = append(replaced, old.listener)
 		}
 	}
 	for _, k := range to.sockets {
-		if k.shut = k.isWithdrawn(to); k.shut || s.kept[k] != nil {
+		if k.shut = k.isWithdrawn(to); k.shut || s.reused[k] != nil {
 			continue
 		}
 		switch err := k.bind(to, replaced); {
@@ -119,7 +119,7 @@ func (s *Switchover) abandon() {
 			k.listener.Discard()
 		}
 	}
-	for _, old := range s.kept {
+	for _, old := range s.reused {
 		if old.shut && old.datagrams != nil {
 			old.datagrams.Leave()
 		}
@@ -129,7 +129,7 @@ func (s *Switchover) abandon() {
 // Switch makes the new generation serve all new connections, and the next request on each existing one. The loops and
 // the UDP readers must be paused meanwhile.
 func (s *Switchover) Switch() {
-	for k, old := range s.kept {
+	for k, old := range s.reused {
 		k.listener, k.datagrams, old.listener, old.datagrams = old.listener, old.datagrams, nil, nil
 		if k.udp {
 			k.datagrams.Reconfigure(s.To.datagramOptions(k))
@@ -148,7 +148,7 @@ func (s *Switchover) Switch() {
 
 // successorOf returns the [front.Port.Successor] function of p. It finds no successor for a connection if the new port
 // would have required a different TLS handshake.
-func (l *lineage) successorOf(old *socket, p *port) func(session.Transport) *front.Port {
+func (l *sharedState) successorOf(old *socket, p *port) func(session.Transport) *front.Port {
 	addr, tls, secure, certified := old.addr, p.tls, p.Secure, old.requiresCertificate()
 	return func(t session.Transport) *front.Port {
 		ls, local := l.current.Load(), addr
@@ -183,7 +183,7 @@ func (s *Switchover) Finish() {
 			}
 		}
 	}
-	for k := range s.kept {
+	for k := range s.reused {
 		if k.shut {
 			k.withdraw()
 		}

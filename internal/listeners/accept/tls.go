@@ -87,7 +87,7 @@ func (ls *Listeners) newShaker(k *socket) (*engine.Handshaker, error) {
 	if k.raw == nil {
 		t.NextProtos = []string{"http/1.1"}
 	}
-	if k.hasPages() {
+	if k.hasHTTPServices() {
 		t.NextProtos = []string{protocolHTTP2, "http/1.1"}
 	}
 	if authorities := ls.Stores.Authorities.Load(); authorities != nil && t.ClientAuth != tls.NoClientCert {
@@ -103,7 +103,7 @@ func (ls *Listeners) newShaker(k *socket) (*engine.Handshaker, error) {
 	if ls.ACME != nil {
 		beforeClients(ls.ACME, t)
 	}
-	if k.hasPages() {
+	if k.hasHTTPServices() {
 		withoutHTTP2(t, ls.holding.Load)
 	}
 	h := engine.HandshakeOptions{Timeout: handshakeTimeout, Ended: func(s engine.Shaken) { ls.shaken(k, &s) }}
@@ -163,6 +163,6 @@ func (ls *Listeners) overTLS(k *socket, client netip.AddrPort, open func(accepte
 	awaits := awaitsCertificate(ls.Stores, k.accept.URI.Host)
 	return func(c *engine.Conn) engine.Handler {
 		c.SetTimeout(handshakeTimeout)
-		return &beforeTLS{c: c, client: client, worker: ls.Workers[c.Loop().Index()], shake: shake, deferring: &ls.deferring, lacksCertificate: awaits}
+		return &beforeTLS{c: c, client: client, worker: ls.Workers[c.Loop().Index()], startHandshake: shake, deferring: &ls.deferring, lacksCertificate: awaits}
 	}
 }

@@ -35,7 +35,7 @@ type keptDatagram struct{ Data []byte }
 func (d *Socket) Keep() (s KeptSocket, ok bool) {
 	c := d.Counts
 	s = KeptSocket{
-		d.Accept, d.Interface, d.Conn.FD(), d.Conn.Keep(),
+		d.Accept, d.Interface, d.Conn.FD(), d.Conn.Snapshot(),
 		c.Draining.Load(), c.Full.Load(), c.accepted.Load(), c.bytesIn.Load(), c.bytesOut.Load(), c.dropped.Load(),
 	}
 	return s, s.FD >= 0

@@ -71,7 +71,7 @@ func (c *Counter) addEffect(route *front.Route, client netip.AddrPort, o clientl
 // rate.
 func (r *OfAccept) measureLimits(e metrics.Emitter) {
 	for o := clientlimit.None + 1; o < clientlimit.NumOptions; o++ {
-		if _, written := r.Service.AcceptOptions.Clients.Places[o.String()]; written {
+		if _, isConfigured := r.Service.AcceptOptions.Clients.Places[o.String()]; isConfigured {
 			e.Value(metrics.ClientLimited, float64(r.byOption[o].Load()), r.Service.Name, o.String())
 		}
 	}

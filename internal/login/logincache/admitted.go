@@ -56,11 +56,11 @@ type Clients struct {
 
 // A remote is the state kept for another member.
 type remote struct {
-	synced   bool // the member has all logins of this one, except for pending changes
-	received bool
-	lost     bool // its link is down, and its logins were added to recent
-	heard    bool // an update has arrived since it was lost, so a further loss starts a new grace period
-	logins   *table
+	synced           bool // the member has all logins of this one, except for pending changes
+	received         bool
+	lost             bool // its link is down, and its logins were added to recent
+	updatedSinceLoss bool // an update has arrived since it was lost, so a further loss starts a new grace period
+	logins           *table
 }
 
 // A lostMember holds the logins of a member that recently became unreachable.
@@ -129,7 +129,7 @@ func (c *Clients) HandleEvent(e cluster.Event) {
 		o = c.addRemote(id)
 		fallthrough
 	case e.Kind == cluster.Told:
-		o.heard = true
+		o.updatedSinceLoss = true
 		if err := c.applyUpdate(o, e.Advert); err != nil {
 			c.log.Warn("logins of another member not understood", "member", id, "err", err)
 		}
@@ -138,8 +138,8 @@ func (c *Clients) HandleEvent(e cluster.Event) {
 		o.lost = false
 		c.updateRecent(nil, id)
 	case e.Kind == cluster.LinkDown, e.Kind == cluster.Gone:
-		if (!o.lost || o.heard) && o.logins.bytes > 0 {
-			o.lost, o.heard = true, false
+		if (!o.lost || o.updatedSinceLoss) && o.logins.bytes > 0 {
+			o.lost, o.updatedSinceLoss = true, false
 			c.updateRecent(&lostMember{id, o.logins, time.Now().Add(GracePeriod)}, id)
 		}
 		if e.Kind == cluster.Gone {

@@ -35,21 +35,21 @@ type facts struct {
 type table interface {
 	pick(q balance.Query) *balance.Target // Chooses the target of a redirect.
 	// Chooses a target for a client that stays connected here, to be served or relayed.
-	pickNear(q balance.Query) *balance.Target
-	pickOwn(q balance.Query) *balance.Target // Chooses a target on this member, for a client that cannot be relayed.
+	pickForConnected(q balance.Query) *balance.Target
+	pickLocal(q balance.Query) *balance.Target // Chooses a target on this member, for a client that cannot be relayed.
 	// Identifies the client by address. It costs a system call, so only redirects use it.
-	visitor() balance.Visitor
+	clientID() balance.Visitor
 	canServe(t *balance.Target) bool
 	relayAddress(t *balance.Target) (netip.AddrPort, bool)
 }
 
 // A decision says whether a client is served, relayed, redirected or refused, at which target, and why.
 type decision struct {
-	action  front.Action
-	reason  reason
-	target  *balance.Target // target is nil if the client is refused.
-	addr    netip.AddrPort  // addr is the address to dial for a relay.
-	visitor balance.Visitor // The identity of the client. It is set only for a redirect.
+	action   front.Action
+	reason   reason
+	target   *balance.Target // target is nil if the client is refused.
+	addr     netip.AddrPort  // addr is the address to dial for a relay.
+	clientID balance.Visitor // The identity of the client. It is set only for a redirect.
 }
 
 // A reason explains to an operator why a client is redirected, is not redirected, or is refused.
@@ -89,7 +89,7 @@ func decide[T table](f *facts, targets T) decision {
 	q := f.query
 	q.Avoid = append(slices.Clip(q.Avoid), f.newcomers...)
 	for !redirects {
-		t := targets.pickNear(q)
+		t := targets.pickForConnected(q)
 		if t == nil || slices.Contains(q.Avoid, t.Member) {
 			// No member can be reached from here. A TLS client is redirected, because it may trust a member's
 			// certificate that this member does not.
@@ -111,11 +111,11 @@ func decide[T table](f *facts, targets T) decision {
 		if maySkip && f.storm {
 			q.Policy = balance.Local // Prefer this member. Affinity to a live member still takes precedence.
 		}
-		q.Visitor = targets.visitor()
+		q.Visitor = targets.clientID()
 		if t := targets.pick(q); t != nil && maySkip && targets.canServe(t) {
 			return decision{action: front.ActionServe, reason: reasonOptional, target: t}
 		} else if t != nil {
-			return decision{action: front.ActionRedirect, reason: why, target: t, visitor: q.Visitor}
+			return decision{action: front.ActionRedirect, reason: why, target: t, clientID: q.Visitor}
 		}
 	}
 
@@ -131,7 +131,7 @@ func decide[T table](f *facts, targets T) decision {
 // refuses it.
 func serveOrRefuse[T table](f *facts, q balance.Query, targets T, why reason) decision {
 	if !f.overLimit { // Being full is no reason to refuse, because this client may have taken the last slot.
-		if t := targets.pickOwn(q); t != nil && targets.canServe(t) {
+		if t := targets.pickLocal(q); t != nil && targets.canServe(t) {
 			return decision{action: front.ActionServe, reason: why, target: t}
 		}
 	}

@@ -87,11 +87,11 @@ func (s situation) build(t testing.TB) (*balancer, *front.Query) {
 		mode: s.mode, policy: s.policy, none: 503, unserved: s.has("unserved"),
 	}
 	if s.has("login") {
-		b.Route.Guard = struct{ front.Guard }{}
+		b.Route.Authenticator = struct{ front.Authenticator }{}
 	}
-	q := &front.Query{Request: new(http1.Request), Client: c.kind, Secure: s.has("TLS"), Transport: imagined{}}
+	q := &front.Query{Request: new(http1.Request), Client: c.kind, Secure: s.has("TLS"), Transport: simulatedClient{}}
 	if s.has("chosen") {
-		q.Chosen = &front.Answer{Action: front.ActionServe, Target: c.scheme + "://127.0.0.1:80/"}
+		q.Chosen = &front.Decision{Action: front.ActionServe, Target: c.scheme + "://127.0.0.1:80/"}
 	}
 	if s.has("tried there") {
 		q.Avoid = []string{"there"}
@@ -107,7 +107,7 @@ func (s situation) expect(t *testing.T, want string) {
 	t.Helper()
 	b, q := s.build(t)
 	var outcomes []string
-	var a front.Answer
+	var a front.Decision
 	for range 200 {
 		b.Balance(q, &a)
 		outcome := actions[a.Action]
@@ -225,7 +225,7 @@ func TestExplainGivesTheDecisionAndItsReason(t *testing.T) {
 func TestServingAndRedirectingAllocateNothing(t *testing.T) {
 	for _, client := range []string{"ordinary", "follower", "Go client"} {
 		b, q := situation{client, conf.RedirectOrRelay, balance.Auto, ""}.build(t)
-		var a front.Answer
+		var a front.Decision
 		if n := testing.AllocsPerRun(1000, func() { b.Balance(q, &a) }); n != 0 {
 			t.Errorf("%s: %v allocations", client, n)
 		}

@@ -16,8 +16,8 @@ import (
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 )
 
-// previews is the number of simulated clients from which the probability of each target is estimated.
-const previews = 1000
+// numPreviews is the number of simulated clients from which the probability of each target is estimated.
+const numPreviews = 1000
 
 var actions = map[front.Action]string{
 	front.ActionNone: "none", front.ActionRedirect: "redirect", front.ActionServe: "serve", front.ActionRelay: "relay",
@@ -31,7 +31,7 @@ func (l *Balancers) Explain(question api.Question) (c api.Choice, err error) {
 		return c, &api.Problem{Status: http.StatusNotFound, Title: fmt.Sprintf("this member has no balancer %q", question.Balancer), Detail: "use its accept URI, as listed by 'kzfast balancer'"}
 	}
 	b := l.list[i]
-	sq, err := imagine(&question, b.class)
+	sq, err := simulateQuery(&question, b.class)
 	if err != nil {
 		return c, &api.Problem{Status: http.StatusBadRequest, Title: err.Error()}
 	}
@@ -43,7 +43,7 @@ func (b *balancer) explain(sq *front.Query) (c api.Choice, d decision) {
 	f, targets := b.facts(sq, time.Now()), clientTable{b, sq.Transport}
 	f.query.Preview = 1
 	q, d := f.query, decide(&f, targets)
-	q.Visitor = d.visitor
+	q.Visitor = d.clientID
 	c.Action, c.Reason = actions[d.action], string(d.reason)
 	if d.target != nil {
 		c.Target = d.target.URI
@@ -54,18 +54,18 @@ func (b *balancer) explain(sq *front.Query) (c api.Choice, d decision) {
 	if d.target == nil || !b.all.Table.Avoids(d.target.Member) {
 		f.query.Cookie = balance.Cookie{}
 	}
-	for ; f.query.Preview <= previews; f.query.Preview++ {
+	for ; f.query.Preview <= numPreviews; f.query.Preview++ {
 		sent[decide(&f, targets).target]++
 	}
 	redirects, _ := f.redirects()
-	near := !redirects && d.action != front.ActionRedirect
+	staysConnected := !redirects && d.action != front.ActionRedirect
 	_, prospects := b.all.Table.Survey()
 	for _, p := range prospects[b.uri] {
-		verdict := api.Verdict{Target: p.URI, Member: p.Member, Chance: float64(sent[p.Target]) / previews, Reason: b.all.Table.Why(&q, &p, near, d.target)}
+		verdict := api.Verdict{Target: p.URI, Member: p.Member, Chance: float64(sent[p.Target]) / numPreviews, Reason: b.all.Table.Why(&q, &p, staysConnected, d.target)}
 		if verdict.Reason == "" {
-			verdict.Reason = b.speaks(&q, &p, d, verdict.Chance)
+			verdict.Reason = b.explainEligible(&q, &p, d, verdict.Chance)
 		}
-		if near && p.Standing == balance.Unreached {
+		if staysConnected && p.Standing == balance.Unreached {
 			verdict.Reason += "; redirects avoid it, because " + p.Reason()
 		}
 		c.Reasons = append(c.Reasons, verdict)
@@ -73,9 +73,9 @@ func (b *balancer) explain(sq *front.Query) (c api.Choice, d decision) {
 	return c, d
 }
 
-// speaks explains why the eligible target p was or was not chosen in the decision d. chance is the target's estimated
+// explainEligible explains why the eligible target p was or was not chosen in the decision d. chance is the target's estimated
 // probability.
-func (b *balancer) speaks(q *balance.Query, p *balance.Prospect, d decision, chance float64) string {
+func (b *balancer) explainEligible(q *balance.Query, p *balance.Prospect, d decision, chance float64) string {
 	chosen, here := p.Target == d.target, d.action == front.ActionServe
 	isNamed := q.Cookie.Outcome(p.Target) == balance.Hit
 	switch {
@@ -105,16 +105,16 @@ func (b *balancer) speaks(q *balance.Query, p *balance.Prospect, d decision, cha
 	return "the policy " + conf.Word(b.conf.Policy) + " may choose it"
 }
 
-// An imagined is a simulated client that has only an IP address.
-type imagined netip.Addr
+// A simulatedClient is a simulated client that has only an IP address.
+type simulatedClient netip.Addr
 
 // RemoteAddr implements [front.Client].
-func (i imagined) RemoteAddr() netip.AddrPort { return netip.AddrPortFrom(netip.Addr(i), 0) }
+func (i simulatedClient) RemoteAddr() netip.AddrPort { return netip.AddrPortFrom(netip.Addr(i), 0) }
 
-// imagine builds the balancer query for the simulated client that question describes. A WebSocket client is assumed not
+// simulateQuery builds the balancer query for the simulated client that question describes. A WebSocket client is assumed not
 // to follow redirects.
-func imagine(question *api.Question, class balance.Class) (*front.Query, error) {
-	sq := &front.Query{Request: new(http1.Request), Secure: question.Secure, Transport: imagined(question.Client)}
+func simulateQuery(question *api.Question, class balance.Class) (*front.Query, error) {
+	sq := &front.Query{Request: new(http1.Request), Secure: question.Secure, Transport: simulatedClient(question.Client)}
 	switch kind := question.Kind; {
 	case kind != "" && kind != "ws" && kind != "http" && kind != "sse":
 		return nil, fmt.Errorf("kind %q must be ws, http or sse", kind)

@@ -13,20 +13,20 @@ import (
 // facts gathers the input of [decide].
 func (b *balancer) facts(sq *front.Query, now time.Time) facts {
 	r, secure := sq.Request, b.secure.Or(sq.Secure)
-	wishes := front.ParseRedirectPreferences(r)
+	prefs := front.ParseRedirectPreferences(r)
 	f := facts{
 		query: balance.Query{Balancer: b.uri, Secure: secure, Class: b.class, Policy: b.policy, Affinity: b.affinity, Avoid: sq.Avoid},
-		kind:  sq.Client, follows: wishes.Follows, relayed: front.IsRelayed(r), mode: b.mode, policy: b.policy, storm: b.all.Table.IsReconnectStorm(now),
-		innerLogin: b.Route.Guard != nil && r.HasToken("Sec-WebSocket-Protocol", wsx.Subprotocol),
+		kind:  sq.Client, follows: prefs.Follows, relayed: front.IsRelayed(r), mode: b.mode, policy: b.policy, storm: b.all.Table.IsReconnectStorm(now),
+		innerLogin: b.Route.Authenticator != nil && r.HasToken("Sec-WebSocket-Protocol", wsx.Subprotocol),
 	}
-	isSite := b.class == balance.HTTP
+	isHTTP := b.class == balance.HTTP
 	f.query.IsPlain = sq.Client == front.ClientHTTP
 	// A balancer for HTTP handlers redirects every upgrade, even that of a browser, which will not follow the redirect.
 	mayNotFollow := sq.Client == front.ClientEmulated || (sq.Client == front.ClientPlain && !f.follows)
-	f.query.MayNotArrive = f.query.IsPlain || (isSite && mayNotFollow)
-	f.query.IsMoving = wishes.IsMoving
+	f.query.MayNotArrive = f.query.IsPlain || (isHTTP && mayNotFollow)
+	f.query.IsMoving = prefs.IsMoving
 	f.canRetry = f.query.IsMoving && b.policy == balance.Local
-	f.optional = f.follows && sq.Client == front.ClientPlain && b.class == balance.WS && secure == sq.Secure && wishes.IsOptional
+	f.optional = f.follows && sq.Client == front.ClientPlain && b.class == balance.WS && secure == sq.Secure && prefs.IsOptional
 	// Full reads every loop's counters, so skip it for a mandatory redirect.
 	if redirects, _ := f.redirects(); !redirects || f.optional {
 		f.full = b.all.Full()
@@ -56,15 +56,15 @@ type clientTable struct {
 
 func found(t *balance.Target, _ bool) *balance.Target { return t }
 
-func (c clientTable) pickNear(q balance.Query) *balance.Target {
+func (c clientTable) pickForConnected(q balance.Query) *balance.Target {
 	return found(c.all.Table.PickNear(&q))
 }
-func (c clientTable) pickOwn(q balance.Query) *balance.Target {
+func (c clientTable) pickLocal(q balance.Query) *balance.Target {
 	return found(c.all.Table.PickLocal(&q))
 }
 func (c clientTable) pick(q balance.Query) *balance.Target { return found(c.all.Table.Pick(&q)) }
 
-func (c clientTable) visitor() balance.Visitor {
+func (c clientTable) clientID() balance.Visitor {
 	return balance.VisitorAt(c.client.RemoteAddr().Addr())
 }
 
@@ -72,7 +72,7 @@ func (c clientTable) visitor() balance.Visitor {
 // handler, and the client has a certificate if t requires one.
 func (c clientTable) canServe(t *balance.Target) bool {
 	r := c.all.RouteOf[t.URI]
-	if !t.Local || r == nil || r.Site != nil {
+	if !t.Local || r == nil || r.Handler != nil {
 		return false
 	}
 	at := c.all.Refusals.ByRoute[r]
@@ -82,7 +82,7 @@ func (c clientTable) canServe(t *balance.Target) bool {
 // relayAddress returns the address of t, and reports whether the client can be relayed there.
 func (c clientTable) relayAddress(t *balance.Target) (netip.AddrPort, bool) {
 	// Of the local targets, only an HTTP handler is reached by a relay, because it needs its own host and path.
-	if r := c.all.RouteOf[t.URI]; t.Local && (r == nil || r.Site == nil) {
+	if r := c.all.RouteOf[t.URI]; t.Local && (r == nil || r.Handler == nil) {
 		return netip.AddrPort{}, false
 	}
 	// Without a cluster key, the relay cannot vouch for the client's certificate to another member.

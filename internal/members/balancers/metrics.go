@@ -65,8 +65,8 @@ func (l *Balancers) measureOutcomes(e metrics.Emitter) {
 		if share := a.SuccessRate(); share != nil {
 			e.Value(metrics.BalancerMemberSuccess, *share, a.Member)
 		}
-		e.Value(metrics.BalancerMemberAvoided, report.Number(a.IsAvoided && a.Illness == balance.Failing), a.Member, "failing")
-		e.Value(metrics.BalancerMemberAvoided, report.Number(a.IsAvoided && a.Illness == balance.Unreached), a.Member, "unreached")
+		e.Value(metrics.BalancerMemberAvoided, report.Number(a.IsAvoided && a.Condition == balance.Failing), a.Member, "failing")
+		e.Value(metrics.BalancerMemberAvoided, report.Number(a.IsAvoided && a.Condition == balance.Unreached), a.Member, "unreached")
 	}
 }
 

@@ -8,8 +8,8 @@ import (
 )
 
 // Preview is a dry run of Balance: it fills in a and explains the choice, but changes no counters and sets no cookie.
-func (b *balancer) Preview(sq *front.Query, a *front.Answer) api.Choice {
+func (b *balancer) Preview(sq *front.Query, a *front.Decision) api.Choice {
 	c, d := b.explain(sq)
-	b.answer(d, sq, a, time.Now())
+	b.fillDecision(d, sq, a, time.Now())
 	return c
 }

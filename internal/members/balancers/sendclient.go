@@ -16,19 +16,19 @@ import (
 
 // Balance implements [front.Balancer]. It writes the result of [decide] into a, sets the sticky cookie, and updates the
 // metrics.
-func (b *balancer) Balance(sq *front.Query, a *front.Answer) {
-	if sq.Chosen != nil && b.repeat(sq, a) {
+func (b *balancer) Balance(sq *front.Query, a *front.Decision) {
+	if sq.Chosen != nil && b.repeatDecision(sq, a) {
 		return
 	}
 	now := time.Now()
 	f := b.facts(sq, now)
 	d := decide(&f, clientTable{b, sq.Transport})
-	b.answer(d, sq, a, now)
+	b.fillDecision(d, sq, a, now)
 	switch {
 	case d.target != nil:
-		f.query.Visitor = d.visitor
+		f.query.Visitor = d.clientID
 		b.count(&f.query, d.target, sq.Client, d.action)
-		b.remember(&f.query, d.target, sq.Client, a, now)
+		b.setStickyCookie(&f.query, d.target, sq.Client, a, now)
 	case d.reason == reasonSurplus: // The client still has its old connection, so this is not reported as a refusal.
 	case d.reason == reasonFull:
 		b.refuse(sq, front.NoRoom, a.NoneStatus)
@@ -36,16 +36,16 @@ func (b *balancer) Balance(sq *front.Query, a *front.Answer) {
 		b.refuse(sq, front.NoTarget, a.NoneStatus)
 	case f.query.Secure:
 		b.noTarget[1].Add(1)
-		b.complain(sq, now)
+		b.reportNoTarget(sq, now)
 	default:
 		b.noTarget[0].Add(1)
-		b.complain(sq, now)
+		b.reportNoTarget(sq, now)
 	}
 }
 
-// repeat fills a with the decision that was made before the request had to wait. It reports false if that target no
+// repeatDecision fills a with the decision that was made before the request had to wait. It reports false if that target no
 // longer accepts the client. It looks the route up again, because a reload may have replaced it.
-func (b *balancer) repeat(sq *front.Query, a *front.Answer) bool {
+func (b *balancer) repeatDecision(sq *front.Query, a *front.Decision) bool {
 	chosen := sq.Chosen
 	t := b.all.Table.LocalTarget(b.uri, chosen.Target)
 	if t == nil || !(clientTable{b, sq.Transport}).canServe(t) {
@@ -57,8 +57,8 @@ func (b *balancer) repeat(sq *front.Query, a *front.Answer) bool {
 	return true
 }
 
-// answer fills in a from the decision d, except for the sticky cookie.
-func (b *balancer) answer(d decision, sq *front.Query, a *front.Answer, now time.Time) {
+// fillDecision fills in a from the decision d, except for the sticky cookie.
+func (b *balancer) fillDecision(d decision, sq *front.Query, a *front.Decision, now time.Time) {
 	a.Location, a.SetCookie, a.Action, a.NoneStatus = a.Location[:0], a.SetCookie[:0], d.action, b.none
 	a.AlwaysSetsCookie = false
 	a.NoResponseTimeout = b.class == balance.HTTP // An HTTP backend may not respond until it has data to send.
@@ -120,10 +120,10 @@ func (b *balancer) count(q *balance.Query, t *balance.Target, client front.Clien
 	}
 }
 
-// remember sets the sticky cookie for the member of t in a, if the client needs a new one. A redirected WebSocket
+// setStickyCookie sets the sticky cookie for the member of t in a, if the client needs a new one. A redirected WebSocket
 // client always gets one, because its timestamp records the time of the redirect. Plain HTTP clients make many requests
 // at once, so their cookie does not record redirects.
-func (b *balancer) remember(q *balance.Query, t *balance.Target, client front.ClientKind, a *front.Answer, now time.Time) {
+func (b *balancer) setStickyCookie(q *balance.Query, t *balance.Target, client front.ClientKind, a *front.Decision, now time.Time) {
 	if b.cookies == nil {
 		return
 	}
@@ -141,8 +141,8 @@ func (b *balancer) remember(q *balance.Query, t *balance.Target, client front.Cl
 	a.SetCookie = b.cookies.AppendSetCookie(a.SetCookie, t, q.Secure, date)
 }
 
-// complain records that a client was refused because no target is available, and logs a warning at most once a second.
-func (b *balancer) complain(q *front.Query, now time.Time) {
+// reportNoTarget records that a client was refused because no target is available, and logs a warning at most once a second.
+func (b *balancer) reportNoTarget(q *front.Query, now time.Time) {
 	b.refuse(q, front.NoTarget, cmp.Or(b.none, http.StatusServiceUnavailable))
 	last := b.complained.Load()
 	if now.Unix() > last && b.complained.CompareAndSwap(last, now.Unix()) {

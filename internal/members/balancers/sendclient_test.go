@@ -33,8 +33,8 @@ func TestBalancerSecure(t *testing.T) {
 		if _, err := r.Parse([]byte("GET / HTTP/1.1\r\nHost: b\r\n\r\n"), http1.Limits{}); err != nil {
 			t.Fatal(err)
 		}
-		var a front.Answer
-		b.Balance(&front.Query{Request: &r, Secure: c.port, Transport: imagined{}}, &a)
+		var a front.Decision
+		b.Balance(&front.Query{Request: &r, Secure: c.port, Transport: simulatedClient{}}, &a)
 		if got := strings.Contains(string(a.Location), "tls"); got != c.want {
 			t.Errorf("secure %d on a port with TLS %v: sent to %s", c.setting, c.port, a.Location)
 		}
@@ -55,8 +55,8 @@ func TestRedirectOfAMoveAddsNoParameter(t *testing.T) {
 	if _, err := r.Parse([]byte("GET /?sig=1 HTTP/1.1\r\nHost: b\r\nKz-Redirect: follow, moving\r\n\r\n"), http1.Limits{}); err != nil {
 		t.Fatal(err)
 	}
-	var a front.Answer
-	b.Balance(&front.Query{Request: &r, Transport: imagined{}}, &a)
+	var a front.Decision
+	b.Balance(&front.Query{Request: &r, Transport: simulatedClient{}}, &a)
 	if _, query, _ := strings.Cut(string(a.Location), "?"); a.Action != front.ActionRedirect || query != "sig=1" {
 		t.Errorf("action %d, to %s; want a redirect with the client's own query", a.Action, a.Location)
 	}

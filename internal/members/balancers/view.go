@@ -78,7 +78,7 @@ func target(p *balance.Prospect) api.Target {
 		Reason: p.Reason(), Success: p.Outcomes.SuccessRate(),
 	}
 	if t.Reason == "" {
-		t.Reason = p.Outcomes.Symptom() // of an ill member that is not avoided
+		t.Reason = p.Outcomes.Reason() // of an ill member that is not avoided
 	}
 	if p.Hidden && p.Standing <= balance.Unlinked {
 		t.State, t.Reason = "hidden", "its member has another target with the balancer's port and path"

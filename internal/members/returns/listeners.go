@@ -21,13 +21,13 @@ import (
 // A request that opens the GET stream of an MCP session does not say which member may hold an earlier stream, so all
 // members are queried. Queries are sent in batches, which bounds the number of connections that clients can cause.
 const (
-	maxQuestions = 256 // the most queries that can wait for the next batch
+	maxQueries   = 256 // the most queries that can wait for the next batch
 	roundGap     = 50 * time.Millisecond
 	roundTimeout = time.Second
 )
 
-// A question asks the other members to end the GET stream of an MCP session if the stream's client is disconnected.
-type question struct {
+// A query asks the other members to end the GET stream of an MCP session if the stream's client is disconnected.
+type query struct {
 	session resume.MCPSession
 	done    func(hasEnded bool)
 }
@@ -39,7 +39,7 @@ func (o *Owners) DisplaceListener(s resume.MCPSession, done func(hasEnded bool))
 		return false
 	}
 	select {
-	case m.questions <- question{s, done}:
+	case m.queries <- query{s, done}:
 		return true
 	default:
 		return false
@@ -53,10 +53,10 @@ func (o *Owners) Run(ctx context.Context) {
 		select {
 		case <-ctx.Done():
 			return
-		case first := <-m.questions:
-			round := []question{first}
-			for range len(m.questions) {
-				round = append(round, <-m.questions)
+		case first := <-m.queries:
+			round := []query{first}
+			for range len(m.queries) {
+				round = append(round, <-m.queries)
 			}
 			hasEnded := m.askAll(ctx, round)
 			for _, q := range round {
@@ -69,7 +69,7 @@ func (o *Owners) Run(ctx context.Context) {
 
 // askAll sends a batch of queries to all other members, and reports whether any of them ended a stream. A member that
 // does not respond is assumed to have none.
-func (m *membership) askAll(ctx context.Context, round []question) bool {
+func (m *membership) askAll(ctx context.Context, round []query) bool {
 	ctx, cancel := context.WithTimeout(ctx, roundTimeout)
 	defer cancel()
 	var sessions []string

@@ -27,11 +27,11 @@ const silenceTolerance = 10 * time.Second
 type Owners struct{ membership atomic.Pointer[membership] }
 
 type membership struct {
-	cluster   *cluster.Cluster
-	loop      *engine.Loop // the loop that dials other members for queries
-	vouchers  login.Vouchers
-	settled   time.Time // the time by which this member should know all the others
-	questions chan question
+	cluster  *cluster.Cluster
+	loop     *engine.Loop // the loop that dials other members for queries
+	vouchers login.Vouchers
+	settled  time.Time // the time by which this member should know all the others
+	queries  chan query
 }
 
 // pathTo returns the dial path for a relay connection to the cluster port of a member.
@@ -41,7 +41,7 @@ func (m *membership) pathTo(member cluster.Member) *dialer.Path {
 
 // Start connects o to the cluster. isNew is false after a binary upgrade, which preserves the list of members.
 func (o *Owners) Start(c *cluster.Cluster, l *engine.Loop, vouchers login.Vouchers, isNew bool) {
-	m := &membership{cluster: c, loop: l, vouchers: vouchers, questions: make(chan question, maxQuestions)}
+	m := &membership{cluster: c, loop: l, vouchers: vouchers, queries: make(chan query, maxQueries)}
 	if isNew {
 		m.settled = time.Now().Add(joinTime)
 	}
@@ -65,7 +65,7 @@ func (o *Owners) Find(instance uint64) front.OwnerState {
 }
 
 // Reach implements [front.SessionOwners].
-func (o *Owners) Reach(instance uint64, req *session.Request, a *front.Answer) bool {
+func (o *Owners) Reach(instance uint64, req *session.Request, a *front.Decision) bool {
 	m := o.membership.Load()
 	owner, ok := m.cluster.FindInstance(instance, silenceTolerance)
 	if !ok {

@@ -28,8 +28,8 @@ type Options struct {
 	Inherited bool               // the previous process had a socket
 }
 
-// A keeper opens the admin socket and reopens it when it is lost. Its attempts never overlap.
-type keeper struct {
+// A watcher opens the admin socket and reopens it when it is lost. Its attempts never overlap.
+type watcher struct {
 	Options
 	path string
 
@@ -41,7 +41,7 @@ type keeper struct {
 
 // Start returns after the first attempt to open the socket, and watches it from then on.
 func Start(o Options) {
-	k := &keeper{Options: o, path: cmp.Or(o.Config.Gateway.Operators.Socket, access.SocketPath(o.Config.File)), expected: o.Inherited}
+	k := &watcher{Options: o, path: cmp.Or(o.Config.Gateway.Operators.Socket, access.SocketPath(o.Config.File)), expected: o.Inherited}
 	err := k.open()
 	if err != nil {
 		k.Log.Warn("no admin socket", "err", err, "remedy", "for the commands of kzfast, give the gateway a folder to write to, or name a path in <kz:admin.socket>")
@@ -50,9 +50,9 @@ func Start(o Options) {
 }
 
 // watch repeats open once a second, until the process stops. err is the result of the first attempt.
-func (k *keeper) watch(err error) {
+func (k *watcher) watch(err error) {
 	for ; ; err = k.open() {
-		if err != nil && k.expected && !k.awaitReturn() {
+		if err != nil && k.expected && !k.awaitRecovery() {
 			return
 		}
 		select {
@@ -63,8 +63,8 @@ func (k *keeper) watch(err error) {
 	}
 }
 
-// awaitReturn raises an alarm until open succeeds. It reports false if the process stops first.
-func (k *keeper) awaitReturn() bool {
+// awaitRecovery raises an alarm until open succeeds. It reports false if the process stops first.
+func (k *watcher) awaitRecovery() bool {
 	returned := make(chan struct{})
 	k.Missing.Open(k.Tasks.Ctx, missing.Resource{
 		Name: "the admin socket", Remedy: "give the gateway a folder there that only it can write to",
@@ -85,7 +85,7 @@ func (k *keeper) awaitReturn() bool {
 }
 
 // open makes sure that the socket is in place. It is no error if another gateway has it.
-func (k *keeper) open() error {
+func (k *watcher) open() error {
 	opened, err := k.listen()
 	wasTaken := k.taken
 	k.taken = errors.Is(err, access.ErrBusy)
@@ -105,7 +105,7 @@ func (k *keeper) open() error {
 	return err
 }
 
-func (k *keeper) listen() (opened bool, err error) {
+func (k *watcher) listen() (opened bool, err error) {
 	if k.socket == nil {
 		if k.socket, err = k.Server.ServeSocket(k.Tasks.Ctx, k.path); err != nil {
 			return false, err
@@ -119,7 +119,7 @@ func (k *keeper) listen() (opened bool, err error) {
 
 // logTaken reports that another gateway has the socket. The default path derives from the configuration's, so members
 // that run one file on one machine share it. With a key, they pass commands on to each other.
-func (k *keeper) logTaken() {
+func (k *watcher) logTaken() {
 	level, remedy := slog.LevelInfo, "none if another member runs this file: commands go to that one, and reach this one with --member"
 	if c := k.Config.Cluster; c == nil || k.Config.Gateway.Operators.Socket != "" {
 		level, remedy = slog.LevelWarn, "if both gateways are meant to run, give each its own path in <kz:admin.socket>; otherwise stop the other one"
@@ -130,7 +130,7 @@ func (k *keeper) logTaken() {
 }
 
 // serveWithoutFiles serves 'kzfast healthcheck' on a fallback socket when none can be created at the path.
-func (k *keeper) serveWithoutFiles() {
+func (k *watcher) serveWithoutFiles() {
 	l, err := access.ListenForProbes(k.path)
 	if err != nil {
 		k.Log.Debug("no socket for probes", "err", err)

@@ -26,35 +26,35 @@ func New(cfg *conf.Config, r *report.Reporter, member string) *Bulletin {
 
 const reportTime = "2006-01-02 15:04:05"
 
-// Starts logs the version and the configuration file.
-func (b *Bulletin) Starts(version string) {
+// LogStarting logs the version and the configuration file.
+func (b *Bulletin) LogStarting(version string) {
 	if b.cfg.Bare {
 		b.report.Log.Info("Starting server", "event", "server.starting", "version", version, "config", b.cfg.File)
 		return
 	}
-	b.report.Say("kzfast (%s)", version)
-	b.report.Say("Configuration file: %s", b.cfg.File)
+	b.report.Infof("kzfast (%s)", version)
+	b.report.Infof("Configuration file: %s", b.cfg.File)
 }
 
-// Started logs the served URIs and the startup time. previous is the Bulletin of the configuration before a reload, or
+// LogStarted logs the served URIs and the startup time. previous is the Bulletin of the configuration before a reload, or
 // nil.
-func (b *Bulletin) Started(began time.Time, previous *Bulletin) {
+func (b *Bulletin) LogStarted(began time.Time, previous *Bulletin) {
 	if b.cfg.Bare {
 		b.listChanges(previous)
 	} else {
 		b.listServices()
 	}
-	b.report.Mark("server.started", "Started server successfully in %.3f secs at %s", time.Since(began).Seconds(), began.Format(reportTime))
+	b.report.Eventf("server.started", "Started server successfully in %.3f secs at %s", time.Since(began).Seconds(), began.Format(reportTime))
 }
 
 func (b *Bulletin) listServices() {
-	b.report.Mark("server.starting", "Starting server")
+	b.report.Eventf("server.starting", "Starting server")
 	if lines := b.accepts(true); len(lines) > 0 {
-		b.report.Say("Starting services")
+		b.report.Infof("Starting services")
 		for _, l := range lines {
-			b.report.Say("  %s", l)
+			b.report.Infof("  %s", l)
 		}
-		b.report.Say("Started services")
+		b.report.Infof("Started services")
 	}
 }
 
@@ -72,14 +72,14 @@ func (b *Bulletin) listChanges(previous *Bulletin) {
 	}
 }
 
-// Stops logs the beginning of a shutdown, and records the time.
-func (b *Bulletin) Stops() {
+// LogStopping logs the beginning of a shutdown, and records the time.
+func (b *Bulletin) LogStopping() {
 	b.Stopping = time.Now()
-	b.report.Mark("server.stopping", "Stopping server")
+	b.report.Eventf("server.stopping", "Stopping server")
 }
 
-// Drains logs that the member has withdrawn from the balancers, with that many sessions open.
-func (b *Bulletin) Drains(sessions int) {
+// LogDraining logs that the member has withdrawn from the balancers, with that many sessions open.
+func (b *Bulletin) LogDraining(sessions int) {
 	if b.cfg.Bare {
 		b.report.Log.Info("drain begun", "sessions", sessions)
 		return
@@ -87,41 +87,41 @@ func (b *Bulletin) Drains(sessions int) {
 	b.report.Log.Info("quiesce begun", "sessions", sessions)
 }
 
-// StopsServices logs the services that no longer accept new sessions.
-func (b *Bulletin) StopsServices() {
+// LogStoppingServices logs the services that no longer accept new sessions.
+func (b *Bulletin) LogStoppingServices() {
 	if lines := b.accepts(false); len(lines) > 0 {
-		b.report.Say("Stopping services")
+		b.report.Infof("Stopping services")
 		for _, l := range lines {
-			b.report.Say("  %s", l)
+			b.report.Infof("  %s", l)
 		}
 	}
-	b.Bound("unbound")
+	b.LogBound("unbound")
 }
 
-// StoppedServices logs that all sessions have ended.
-func (b *Bulletin) StoppedServices() {
+// LogStoppedServices logs that all sessions have ended.
+func (b *Bulletin) LogStoppedServices() {
 	if len(b.accepts(false)) > 0 {
-		b.report.Say("Stopped services")
+		b.report.Infof("Stopped services")
 	}
 }
 
-// Stopped logs the end of a shutdown, and its duration.
-func (b *Bulletin) Stopped() {
-	b.report.Mark("server.stopped", "Stopped server successfully in %.3f secs at %s", time.Since(b.Stopping).Seconds(), b.Stopping.Format(reportTime))
+// LogStopped logs the end of a shutdown, and its duration.
+func (b *Bulletin) LogStopped() {
+	b.report.Eventf("server.stopped", "Stopped server successfully in %.3f secs at %s", time.Since(b.Stopping).Seconds(), b.Stopping.Format(reportTime))
 }
 
 // accepts returns the sorted accept URIs. With binds, a reverse-tunnel accept also shows its rendezvous URI, and an
 // accept that a bind or transport option moves to another address shows that address.
 func (b *Bulletin) accepts(binds bool) []string {
 	var lines []string
-	places := b.places()
+	rendezvous := b.rendezvousURIs()
 	for s := range b.cfg.Started {
 		for _, a := range s.Accepts {
 			line := a.URI.String()
 			switch {
 			case !binds:
 			case a.Reversed:
-				line += " offered at " + places[a.Bind.Pipe]
+				line += " offered at " + rendezvous[a.Bind.Pipe]
 			case a.Bind.Option == a.URI.Scheme+".bind" || strings.HasSuffix(a.Bind.Option, ".transport"):
 				line += " @ " + a.Bind.Socket()
 			}
@@ -135,19 +135,19 @@ func (b *Bulletin) accepts(binds bool) []string {
 	return slices.Compact(lines)
 }
 
-// places maps the pipe of each reverse-tunnel accept to its rendezvous URI.
-func (b *Bulletin) places() map[string]string {
-	places := make(map[string]string)
+// rendezvousURIs maps the pipe of each reverse-tunnel accept to its rendezvous URI.
+func (b *Bulletin) rendezvousURIs() map[string]string {
+	rendezvous := make(map[string]string)
 	for _, m := range b.cfg.Meetings {
 		for _, r := range m.Names {
-			places[r.Pipe] = m.Place.String()
+			rendezvous[r.Pipe] = m.Place.String()
 		}
 	}
-	return places
+	return rendezvous
 }
 
-// Bound prints the state of each balanced service: bound or unbound.
-func (b *Bulletin) Bound(state string) {
+// LogBound prints the state of each balanced service: bound or unbound.
+func (b *Bulletin) LogBound(state string) {
 	for s := range b.cfg.Started {
 		b.report.Bound(b.member, s, state)
 	}

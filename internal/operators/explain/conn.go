@@ -37,8 +37,8 @@ func (*dryConn) Close()                       {}
 func (*dryConn) CloseFast()                   {}
 func (c *dryConn) Abort()                     { c.Aborted = true }
 
-// Over reports backpressure after a final response, so that the server reads no further request.
-func (c *dryConn) Over() bool {
+// Congested reports backpressure after a final response, so that the server reads no further request.
+func (c *dryConn) Congested() bool {
 	response := bytes.TrimPrefix(c.Written, []byte(continueResponse))
 	return len(response) > 0 && !bytes.HasPrefix(response, []byte("HTTP/1.1 1"))
 }

@@ -85,7 +85,7 @@ func (r *run) requireCertificate(c *conf.Service) {
 	r.e = api.Explanation{
 		Outcome: api.OutcomeLogin, Reason: "the TLS handshake requires a client certificate (ssl.verify-client)", Remedy: assumeLogin,
 		Listener: e.Listener, Request: e.Request, Client: e.Client, Accepts: e.Accepts, MoreAccepts: e.MoreAccepts,
-		Rules: []api.RuleResult{{Rule: "certificate", Service: c.Name, Config: r.placeOf(c, "ssl.verify-client"), Result: "refused"}},
+		Rules: []api.RuleResult{{Rule: "certificate", Service: c.Name, Config: r.positionOf(c, "ssl.verify-client"), Result: "refused"}},
 	}
 	if cmp.Or(r.winners...) == nil { // a certificate would not help
 		r.e.Outcome, r.e.Reason, r.e.Remedy = e.Outcome, e.Reason, e.Remedy

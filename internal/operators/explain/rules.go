@@ -29,7 +29,7 @@ func (r *run) Checked(rule string, route *front.Route, f *front.Refusal) {
 	if r.login = (api.RuleResult{}); r.isStopped || at == nil {
 		return
 	}
-	result.Rule, result.Service, result.Config = rule, route.Name, r.placeOf(at.Service, optionsOf[rule]...)
+	result.Rule, result.Service, result.Config = rule, route.Name, r.positionOf(at.Service, optionsOf[rule]...)
 	isLogin := rule == front.RuleLogin || rule == front.RuleForwardAuth
 	switch {
 	case f != nil:
@@ -66,7 +66,7 @@ func (r *run) refused(f *front.Refusal) {
 
 // Login implements [front.DryRun].
 func (r *run) Login(route *front.Route, client front.Client, authorization []byte) (l front.Login, now bool) {
-	guard := route.Guard.(interface {
+	authenticator := route.Authenticator.(interface {
 		Preview(client front.Client, authorization []byte) (front.Login, bool)
 		Assume(user string, roles []string) front.Login
 	})
@@ -74,13 +74,13 @@ func (r *run) Login(route *front.Route, client front.Client, authorization []byt
 	r.login = api.RuleResult{Result: "undecided", Detail: fmt.Sprintf("realm %s, roles: %s", c.Realm.Name, cmp.Or(strings.Join(c.RequireRoles, ", "), "any"))}
 	if r.q.User != "" {
 		r.login.Result = "assumed"
-		return guard.Assume(r.q.User, r.q.Roles), true
+		return authenticator.Assume(r.q.User, r.q.Roles), true
 	}
 	if authorization != nil && !r.q.IsLocal {
 		r.e.Reason = "credentials are checked only for a file, or through the admin socket"
 		return l, false
 	}
-	switch l, now = guard.Preview(client, authorization); {
+	switch l, now = authenticator.Preview(client, authorization); {
 	case !now:
 		r.e.Reason = "the realm's login server decides, and was not asked"
 	case authorization == nil:

@@ -22,10 +22,10 @@ import (
 // The side-effect-free methods that each kind of service offers for a dry run.
 type (
 	balancer interface {
-		Preview(*front.Query, *front.Answer) api.Choice
+		Preview(*front.Query, *front.Decision) api.Choice
 	}
 	httpProxy interface {
-		Preview(httpsite.Visit) (upstream.Preview, []byte)
+		Preview(httpsite.RequestContext) (upstream.Preview, []byte)
 	}
 	proxy interface {
 		Preview(*session.Worker, *session.Request) upstream.Preview
@@ -36,7 +36,7 @@ type (
 )
 
 // Balance implements [front.DryRun].
-func (r *run) Balance(route *front.Route, q *front.Query, a *front.Answer) {
+func (r *run) Balance(route *front.Route, q *front.Query, a *front.Decision) {
 	r.winners, r.e.Balancer = append(r.winners, route), new(route.Balancer.(balancer).Preview(q, a))
 	switch a.Action {
 	case front.ActionNone:
@@ -64,34 +64,34 @@ func (r *run) Open(route *front.Route, req *session.Request) {
 	}
 }
 
-// Visit implements [front.DryRun]. Only handlers that are known to have no side effects get the request.
-func (r *run) Visit(route *front.Route, v httpsite.Visit) httpsite.Visitor {
-	r.e.User = v.Request().Principal
+// Serve implements [front.DryRun]. Only handlers that are known to have no side effects get the request.
+func (r *run) Serve(route *front.Route, rc httpsite.RequestContext) httpsite.RequestHandler {
+	r.e.User = rc.Request().Principal
 	switch at := r.Refusals.ByRoute[route]; {
 	case at == nil:
 		r.conclude(api.OutcomeServe, "it asks for a page of kz:bridge.directory")
 	case route.Admin:
 		r.conclude(api.OutcomeServe, "the Command Center responds, and has its own login")
 	case route.IsHTTPProxy:
-		to, head := route.Site.(httpProxy).Preview(v)
+		to, head := route.Handler.(httpProxy).Preview(rc)
 		if head == nil {
 			return nil
 		}
 		r.forward(route, at.Service.HTTPProxy.Upstream.Policy, to, head)
 	case at.Service.Directory != nil:
-		return r.serveFile(at.Service, route.Site.(directory), v)
+		return r.serveFile(at.Service, route.Handler.(directory), rc)
 	case route.Redirects:
-		status, header := httpadapter.Preview(route.Site.(http.Handler), v)
+		status, header := httpadapter.Preview(route.Handler.(http.Handler), rc)
 		for i, location := range header["Location"] {
 			header["Location"][i] = r.hide(at.Service, "location", location)
 		}
-		return response{visit: v, status: status, header: header}
+		return response{req: rc, status: status, header: header}
 	case at.Service.FixedResponse != nil:
-		return route.Site.Visit(v)
+		return route.Handler.Serve(rc)
 	default:
-		r.Open(route, v.Request())
+		r.Open(route, rc.Request())
 	}
-	return httpsite.NoVisitor{}
+	return httpsite.NopRequestHandler{}
 }
 
 func (r *run) forward(route *front.Route, policy upstream.Policy, to upstream.Preview, head []byte) {
@@ -133,7 +133,7 @@ func (r *run) forwarded(c *conf.Service, option string, u conf.URI, to upstream.
 	return f
 }
 
-func (r *run) serveFile(c *conf.Service, d directory, v httpsite.Visit) httpsite.Visitor {
+func (r *run) serveFile(c *conf.Service, d directory, rc httpsite.RequestContext) httpsite.RequestHandler {
 	isFound := false
 	h, err := d.Observed(func(file string, err error) {
 		f := api.FileCandidate{Path: r.hide(c, "directory", file)}
@@ -144,31 +144,31 @@ func (r *run) serveFile(c *conf.Service, d directory, v httpsite.Visit) httpsite
 	})
 	if err != nil {
 		r.conclude(api.OutcomeRefuse, r.hide(c, "directory", err.Error()))
-		return httpsite.NoVisitor{}
+		return httpsite.NopRequestHandler{}
 	}
-	status, header := httpadapter.Preview(h, v)
+	status, header := httpadapter.Preview(h, rc)
 	if isFound && status < http.StatusBadRequest {
 		r.e.Outcome = api.OutcomeFile
 	}
-	return response{visit: v, status: status, header: header}
+	return response{req: rc, status: status, header: header}
 }
 
-// A response is the [httpsite.Visitor] that sends a previewed status and header, once the server has checked the
+// A response is the [httpsite.RequestHandler] that sends a previewed status and header, once the server has checked the
 // request body.
 type response struct {
-	httpsite.NoVisitor
-	visit  httpsite.Visit
+	httpsite.NopRequestHandler
+	req    httpsite.RequestContext
 	status int
 	header http.Header
 }
 
-func (s response) Content([]byte, bool) {
-	reply := s.visit.Reply()
+func (s response) Body([]byte, bool) {
+	reply := s.req.Reply()
 	reply.Status, reply.Length = s.status, http1.LengthNone
 	for _, name := range slices.Sorted(maps.Keys(s.header)) {
 		for _, value := range s.header[name] {
 			reply.Add([]byte(name), []byte(value))
 		}
 	}
-	s.visit.Answer()
+	s.req.SendReply()
 }

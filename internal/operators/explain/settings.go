@@ -38,8 +38,8 @@ func optionOf(s conf.Setting) string {
 	return name
 }
 
-// placeOf returns the file and line of the first of these options, or else of c.
-func (r *run) placeOf(c *conf.Service, options ...string) string {
+// positionOf returns the file and line of the first of these options, or else of c.
+func (r *run) positionOf(c *conf.Service, options ...string) string {
 	if list := r.settings(c, options...); list != nil {
 		file := cmp.Or(list[0].File, r.Config.File)
 		if abs, _ := filepath.Abs(c.Pos.File); abs == file { // use the same form of the path as the accepts do
@@ -77,7 +77,7 @@ func (r *run) hideRequestHeaders(route *front.Route, lines []string) {
 func (r *run) hideResponseHeaders(lines []string) {
 	routes := r.winners
 	if t, _ := r.worker.LastRequest(); t != nil {
-		routes = slices.Concat(routes, t.Owners, []*front.Route{t.Nearby})
+		routes = slices.Concat(routes, t.Owners, []*front.Route{t.Intended})
 	}
 	for _, route := range routes {
 		if route != nil {

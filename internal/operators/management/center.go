@@ -14,7 +14,7 @@ type CommandCenter struct {
 	URI conf.URI
 
 	centerRequests *centerRequests
-	now            atomic.Pointer[http.Handler] // The handler, or nil while the member is starting.
+	handler        atomic.Pointer[http.Handler] // The handler, or nil while the member is starting.
 }
 
 // NewCommandCenter returns the handler of the admin web UI at the URI u. It responds with 503 until
@@ -26,12 +26,12 @@ func (m *Server) NewCommandCenter(u conf.URI) *CommandCenter {
 // OpenCommandCenter makes c serve the admin web UI and its API, instead of 503. [Server.Serve] must have been called.
 func (m *Server) OpenCommandCenter(c *CommandCenter) {
 	h := m.API.Folder(c.URI.Path, c.URI.Secure())
-	c.now.Store(&h)
+	c.handler.Store(&h)
 }
 
 // ServeHTTP serves the admin web UI and its API, or responds with 503 while the gateway is starting.
 func (c *CommandCenter) ServeHTTP(rw http.ResponseWriter, r *http.Request) {
-	h := c.now.Load()
+	h := c.handler.Load()
 	if h == nil {
 		rw.Header().Set("Retry-After", "1")
 		http.Error(rw, "The gateway is starting.", http.StatusServiceUnavailable)
@@ -41,7 +41,7 @@ func (c *CommandCenter) ServeHTTP(rw http.ResponseWriter, r *http.Request) {
 	defer c.centerRequests.active.Add(-1)
 	ctx, cancel := context.WithCancel(r.Context())
 	defer cancel()
-	defer context.AfterFunc(c.centerRequests.now(), cancel)()
+	defer context.AfterFunc(c.centerRequests.current(), cancel)()
 	(*h).ServeHTTP(rw, r.WithContext(ctx))
 }
 
@@ -70,8 +70,8 @@ func (v *centerRequests) begin(until context.Context) {
 	v.ctx, v.cancel = context.WithCancel(until)
 }
 
-// now returns the context that the next call of end cancels.
-func (v *centerRequests) now() context.Context {
+// current returns the context that the next call of end cancels.
+func (v *centerRequests) current() context.Context {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	return v.ctx

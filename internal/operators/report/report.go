@@ -27,17 +27,17 @@ type Reporter struct {
 	failedReload atomic.Pointer[api.Alarm]
 }
 
-// Say logs one of the lines that operators of KAAZING Gateway know. The values are formatted into the message, because
+// Infof logs one of the lines that operators of KAAZING Gateway know. The values are formatted into the message, because
 // that is what people search for (management.md §1). A Plain log omits the line.
-func (r *Reporter) Say(format string, args ...any) {
+func (r *Reporter) Infof(format string, args ...any) {
 	if !r.Plain.Load() {
 		r.Log.Info(fmt.Sprintf(format, args...))
 	}
 }
 
-// Mark logs a line that programs wait for, even in a Plain log. Its event, one of docs/reference/log-events.md, stays
+// Eventf logs a line that programs wait for, even in a Plain log. Its event, one of docs/reference/log-events.md, stays
 // the same when the text changes.
-func (r *Reporter) Mark(event, format string, args ...any) {
+func (r *Reporter) Eventf(event, format string, args ...any) {
 	r.Log.Info(fmt.Sprintf(format, args...), "event", event)
 }
 
@@ -48,12 +48,12 @@ func (r *Reporter) Bound(member string, s *conf.Service, state string) {
 		return
 	}
 	for range s.Balances {
-		r.Mark("service."+state, "Cluster member %s: service %s %s", member, s.Type, state)
+		r.Eventf("service."+state, "Cluster member %s: service %s %s", member, s.Type, state)
 	}
 }
 
-// Detail is like Say, at debug level.
-func (r *Reporter) Detail(format string, args ...any) {
+// Debugf is like Say, at debug level.
+func (r *Reporter) Debugf(format string, args ...any) {
 	if !r.Plain.Load() && r.Log.Enabled(context.Background(), slog.LevelDebug) {
 		r.Log.Debug(fmt.Sprintf(format, args...))
 	}

@@ -10,38 +10,38 @@ import (
 // countTimeout is how long a loop has to report its counts.
 const countTimeout = 100 * time.Millisecond
 
-// A census holds the latest counters that each loop has reported.
-type census struct {
-	copies []atomic.Pointer[tallyCopy]
+// A loopReports holds the latest counters that each loop has reported.
+type loopReports struct {
+	copies []atomic.Pointer[countersCopy]
 	totals []atomic.Pointer[totals]
 }
 
-func newCensus(loops int) *census {
-	return &census{make([]atomic.Pointer[tallyCopy], loops), make([]atomic.Pointer[totals], loops)}
+func newLoopReports(loops int) *loopReports {
+	return &loopReports{make([]atomic.Pointer[countersCopy], loops), make([]atomic.Pointer[totals], loops)}
 }
 
-// A tallyCopy is a copy of all of a loop's counters, which take kilobytes per route.
-type tallyCopy struct {
-	taken   time.Time
-	tallies []session.Tally
+// A countersCopy is a copy of all of a loop's counters, which take kilobytes per route.
+type countersCopy struct {
+	taken    time.Time
+	counters []session.Tally
 }
 
-func copyTallies(w *session.Worker) *tallyCopy { return &tallyCopy{w.Loop.Now(), w.Tallies()} }
+func copyCounters(w *session.Worker) *countersCopy { return &countersCopy{w.Loop.Now(), w.Tallies()} }
 
 // refresh renews the copy of the calling loop's counters. The larger the copy, the less often it is renewed. Without
 // this, a loop that responds late would be represented by a stale copy, which would also keep the routes of an earlier
 // generation in memory.
-func (c *census) refresh(w *session.Worker) {
+func (c *loopReports) refresh(w *session.Worker) {
 	const perTally, maxAge = 10 * time.Millisecond, 10 * time.Second
 	old := c.copies[w.Index].Load()
-	if old == nil || w.Loop.Now().Sub(old.taken) >= min(time.Duration(len(old.tallies))*perTally, maxAge) {
-		c.copies[w.Index].Store(copyTallies(w))
+	if old == nil || w.Loop.Now().Sub(old.taken) >= min(time.Duration(len(old.counters))*perTally, maxAge) {
+		c.copies[w.Index].Store(copyCounters(w))
 	}
 }
 
-// ask runs report on every loop, stores the results in latest, and returns them. For a loop that does not respond in
+// collect runs report on every loop, stores the results in latest, and returns them. For a loop that does not respond in
 // time it uses the previous report, so that no counter ever decreases.
-func ask[R any](workers []*session.Worker, latest []atomic.Pointer[R], report func(*session.Worker) *R) []*R {
+func collect[R any](workers []*session.Worker, latest []atomic.Pointer[R], report func(*session.Worker) *R) []*R {
 	done := make(chan struct{}, len(workers))
 	asked := 0
 	for i, w := range workers {

@@ -52,11 +52,11 @@ func TestManyTalliesAreCopiedLessOften(t *testing.T) {
 	for routes, want := range map[int]int{10: 20, 500: 4, 5000: 2} {
 		synctest.Test(t, func(t *testing.T) {
 			traffic, loop, _ := lateTraffic(routes)
-			copies := make(map[*tallyCopy]bool)
+			copies := make(map[*countersCopy]bool)
 			for range 20 {
 				traffic.Sum(new(api.Figures))
 				loop.Turn()
-				copies[traffic.census.copies[0].Load()] = true
+				copies[traffic.loopReports.copies[0].Load()] = true
 				loop.Advance(time.Second)
 			}
 			if len(copies) != want {

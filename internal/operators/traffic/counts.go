@@ -9,18 +9,18 @@ import (
 
 // Traffic reports the sessions and counters of all services of one member.
 type Traffic struct {
-	Member    string
-	Sessions  []*session.Worker                // by loop index
-	ServiceOf map[*session.Route]*conf.Service // the service of every route; nil for a route that belongs to no service
-	byState   map[*session.RouteState]*conf.Service
-	census    *census
-	inherited *inherited
+	Member      string
+	Sessions    []*session.Worker                // by loop index
+	ServiceOf   map[*session.Route]*conf.Service // the service of every route; nil for a route that belongs to no service
+	byState     map[*session.RouteState]*conf.Service
+	loopReports *loopReports
+	inherited   *inherited
 }
 
 // Run connects t to the loops' workers. ServiceOf must already hold the routes of this generation.
 func (t *Traffic) Run(sessions []*session.Worker, scope *registry.Scope) {
 	t.Sessions, t.byState = sessions, make(map[*session.RouteState]*conf.Service)
-	t.census = registry.LookupFunc(scope, nil, func() *census { return newCensus(len(sessions)) })
+	t.loopReports = registry.LookupFunc(scope, nil, func() *loopReports { return newLoopReports(len(sessions)) })
 	t.inherited = registry.Lookup[inherited](scope, nil)
 	for r, s := range t.ServiceOf {
 		if r != nil && r.State != nil {
@@ -54,8 +54,8 @@ func (t *Traffic) counts() (list []*count) {
 	}
 	sums := make(map[key]*count)
 	var tallies []session.Tally
-	for _, c := range ask(t.Sessions, t.census.copies, copyTallies) {
-		tallies = append(tallies, c.tallies...)
+	for _, c := range collect(t.Sessions, t.loopReports.copies, copyCounters) {
+		tallies = append(tallies, c.counters...)
 	}
 	for i := range tallies {
 		a := &tallies[i]

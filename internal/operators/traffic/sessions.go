@@ -21,11 +21,11 @@ const (
 // Each implements [admin.Sessions]. The slice passed to yield is reused for each call.
 func (t *Traffic) Each(ctx context.Context, clients func(uint32) bool, yield func([]api.Session) bool) error {
 	rows := make([]api.Session, 0, 2048)
-	goesOn := true
+	proceed := true
 	flush := func() bool {
-		goesOn = len(rows) == 0 || yield(rows)
+		proceed = len(rows) == 0 || yield(rows)
 		rows = rows[:0]
-		return goesOn
+		return proceed
 	}
 	_, err := t.walk(ctx, selection.Start, func(w *session.Worker, c session.Session) bool {
 		if a, open := w.About(c); open {
@@ -57,18 +57,18 @@ func (t *Traffic) appendRow(rows []api.Session, a *session.About) []api.Session 
 
 // Close implements [admin.Sessions].
 func (t *Traffic) Close(ctx context.Context, ids []uint32, code uint16) (int, error) {
-	wanted := make(map[uint32]bool, len(ids))
+	selected := make(map[uint32]bool, len(ids))
 	for _, id := range ids {
-		wanted[id] = true
+		selected[id] = true
 	}
 	var closed atomic.Int64 // atomic, since a slow loop may still be closing sessions when ctx ends
 	_, err := t.walk(ctx, selection.Start, func(w *session.Worker, c session.Session) bool {
-		if a, open := w.About(c); open && !a.Fenced && wanted[a.ID] {
+		if a, open := w.About(c); open && !a.Fenced && selected[a.ID] {
 			w.Kill(c, wsproto.Code(code))
 			closed.Add(1)
 		}
 		return true
-	}, func() bool { return closed.Load() < int64(len(wanted)) })
+	}, func() bool { return closed.Load() < int64(len(selected)) })
 	return int(closed.Load()), err
 }
 
@@ -94,19 +94,19 @@ func (t *Traffic) Scan(ctx context.Context, from selection.Offset, visit func(*a
 }
 
 // walk calls fn for every session from the offset at onward, on the session's loop and in time slices. If fn returns
-// false, the current slice ends. After each slice, then runs on the caller's goroutine, and stops the walk by returning
+// false, the current slice ends. After each slice, afterSlice runs on the caller's goroutine, and stops the walk by returning
 // false. walk returns the offset that it has reached.
-func (t *Traffic) walk(ctx context.Context, at selection.Offset, fn func(*session.Worker, session.Session) bool, then func() bool) (selection.Offset, error) {
+func (t *Traffic) walk(ctx context.Context, at selection.Offset, fn func(*session.Worker, session.Session) bool, afterSlice func() bool) (selection.Offset, error) {
 	for ; at.Loop < len(t.Sessions); at.Loop, at.Left = at.Loop+1, selection.Start.Left {
-		left, goesOn, err := walkLoop(ctx, t.Sessions[at.Loop], at.Left, fn, then)
-		if !goesOn {
+		left, proceed, err := walkLoop(ctx, t.Sessions[at.Loop], at.Left, fn, afterSlice)
+		if !proceed {
 			return selection.Offset{Loop: at.Loop, Left: left}, err
 		}
 	}
 	return at, nil
 }
 
-func walkLoop(ctx context.Context, w *session.Worker, from int, fn func(*session.Worker, session.Session) bool, then func() bool) (left int, goesOn bool, err error) {
+func walkLoop(ctx context.Context, w *session.Worker, from int, fn func(*session.Worker, session.Session) bool, afterSlice func() bool) (left int, proceed bool, err error) {
 	var cursor *session.Cursor
 	w.Loop.Post(func() { cursor = w.Cursor(); cursor.SkipTo(from) })
 	defer w.Loop.Post(func() { cursor.Close() })
@@ -123,8 +123,8 @@ func walkLoop(ctx context.Context, w *session.Worker, from int, fn func(*session
 		if err != nil {
 			return 0, false, err
 		}
-		if goesOn = then(); !goesOn || rest == 0 {
-			return rest, goesOn, nil
+		if proceed = afterSlice(); !proceed || rest == 0 {
+			return rest, proceed, nil
 		}
 	}
 }

@@ -30,7 +30,7 @@ type openedAt struct {
 
 // totalsOf sums the counters of w. It runs on the loop of w.
 func (t *Traffic) totalsOf(w *session.Worker) *totals {
-	t.census.refresh(w)
+	t.loopReports.refresh(w)
 	sum := new(totals)
 	for a := range w.LiveTallies() {
 		if _, known := t.Service(a.Route); !known || a.Dialed {
@@ -65,7 +65,7 @@ func (t *Traffic) totalsOf(w *session.Worker) *totals {
 // Sum adds the traffic totals of all services to f.
 func (t *Traffic) Sum(f *api.Figures) {
 	var handshakes latency.Times
-	for _, sum := range ask(t.Sessions, t.census.totals, t.totalsOf) {
+	for _, sum := range collect(t.Sessions, t.loopReports.totals, t.totalsOf) {
 		f.RequestsTotal += sum.requests
 		f.NewSessionsTotal += sum.sessions
 		f.ServerErrorsTotal += sum.serverErrors
@@ -82,7 +82,7 @@ func (t *Traffic) Sum(f *api.Figures) {
 
 // Opened returns the number of sessions opened on a route, as of the last call of [Traffic.Sum].
 func (t *Traffic) Opened(r *front.Route) (n uint64) {
-	for _, sum := range reports(t.census.totals) {
+	for _, sum := range reports(t.loopReports.totals) {
 		for _, at := range sum.openedAt {
 			if at.route == r.State {
 				n += at.count

@@ -102,7 +102,7 @@ func (l *Catalog) Routes() (list []*front.Route) {
 // [Catalog.Routes]. A reload or a binary upgrade compares them with the new configuration.
 func (l *Catalog) DescribeRoutes() (list []wire.Route) {
 	for _, s := range l.list {
-		paced, connects := accept.Limited(s.Config.AcceptOptions.MaximumOutboundRate) > 0, IdentityOf(s.Config).connects
+		paced, connects := accept.RateLimit(s.Config.AcceptOptions.MaximumOutboundRate) > 0, IdentityOf(s.Config).connects
 		for _, r := range s.Routes {
 			list = append(list, wire.Route{Service: r.Name, Accept: r.Accept, Rules: l.RulesOf(r), Paced: paced, Connects: connects})
 		}

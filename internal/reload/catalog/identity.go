@@ -76,11 +76,11 @@ func FormerNames(old, next []Identity) map[string]string {
 		}
 	}
 	former, taken := make(map[string]string), make(map[string]bool)
-	for wanted := range unrelated {
+	for level := range unrelated {
 		for _, s := range next {
 			for _, key := range s.keys() {
 				for _, o := range candidates[key] {
-					if _, found := former[s.Name]; !found && !taken[o.Name] && s.likeness(o) == wanted {
+					if _, found := former[s.Name]; !found && !taken[o.Name] && s.likeness(o) == level {
 						former[s.Name], taken[o.Name] = o.Name, true
 					}
 				}

@@ -45,10 +45,10 @@ var requestCut = Cause{Reason: "requests that took too long"}
 // SnapshotSession saves a session for the new process, or returns why it has to be closed. An upgrade and its dry run both
 // use it. Both results are nil if there is nothing to save: the session is over, or it is a request that the new process
 // serves again from its start.
-func SnapshotSession(w *session.Worker, c session.Session, p *accept.Passage) (*session.Kept, *Cause) {
+func SnapshotSession(w *session.Worker, c session.Session, p *accept.Passage) (*session.Snapshot, *Cause) {
 	streams := len(p.Streams)
 	p.Refused = ""
-	k, ok := w.Keep(c, p)
+	k, ok := w.Snapshot(c, p)
 	if ok && k != nil && k.What != nil {
 		if k.Carrier == session.Requests { // This includes a request that has been upgraded to a WebSocket.
 			k.Target, _ = front.TargetOf(c)

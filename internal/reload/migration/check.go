@@ -63,7 +63,7 @@ func hasPassedOwner(w *session.Worker, c session.Session, r *front.Route) bool {
 	if !slices.ContainsFunc(session.OwnersOf(c), isSame) {
 		return false
 	}
-	return r.Guard == nil || w.UserOf(c) != ""
+	return r.Authenticator == nil || w.UserOf(c) != ""
 }
 
 func (m *Migration) reassess() accept.Reassessment {
@@ -87,7 +87,7 @@ func (m *Migration) newOtherSuccessor(k otherRoute) *successor {
 	if i >= 0 && k.isPassed {
 		before = k.from.all[i].Rules
 	}
-	s := &successor{route: k.to, endings: make(map[*Cause]*closingRoute)}
+	s := &successor{route: k.to, closingRoutes: make(map[*Cause]*closingRoute)}
 	s.setChange(CompareRules(before, now, k.from.realms, m.realms))
 	return s
 }
@@ -103,9 +103,9 @@ func closeReason(w *session.Worker, c session.Session, v *RuleChange, continues 
 	case v == nil:
 		return nil
 	}
-	k := &session.Kept{User: w.UserOf(c), Origin: session.OriginOf(c)}
+	k := &session.Snapshot{User: w.UserOf(c), Origin: session.OriginOf(c)}
 	if !v.sameType() { // A session can change its service type only between two messages.
-		if whole, _ := w.Keep(c, session.Inspection{}); whole != nil {
+		if whole, _ := w.Snapshot(c, session.Inspection{}); whole != nil {
 			k.Paused, k.What = whole.Paused, whole.What
 		}
 	}

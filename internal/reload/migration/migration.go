@@ -123,7 +123,7 @@ func (m *Migration) Run() map[string]int {
 	}) // The walk cannot fail, since the loops do not stop during a reload.
 	m.CloseUntrusted()
 	closed := make(map[string]int)
-	countEndings(m.o.Log, m.usedSuccessors(), closed)
+	countClosedClients(m.o.Log, m.usedSuccessors(), closed)
 	return closed
 }
 
@@ -152,7 +152,7 @@ func (m *Migration) Move(w *session.Worker, c session.Session) {
 	case why != nil:
 		by.countClosed(why)
 		m.end(w, c, by.route, why)
-	case !session.Reassign(c, &s.route.Route, s.site):
+	case !session.Reassign(c, &s.route.Route, s.claims):
 		w.Loop.After(migrateInterval, IfOpen(w, c, func() { m.o.Latest().Move(w, c) }))
 	}
 }

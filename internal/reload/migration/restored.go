@@ -26,7 +26,7 @@ func (m *Migration) RestoreRoutes(s *wire.State) *RestoredRoutes {
 	for i, from := range RetiredRoutes(s.Routes, s.Realms) {
 		list[i] = newSuccessor(m.o.Services, from, realms)
 		if now := list[i].route; now != nil {
-			for _, e := range list[i].endings {
+			for _, e := range list[i].closingRoutes {
 				serviceOf[&e.Route.Route] = serviceOf[&now.Route]
 			}
 		}
@@ -36,7 +36,7 @@ func (m *Migration) RestoreRoutes(s *wire.State) *RestoredRoutes {
 
 // ForSession returns the route on which to restore the saved session k after a binary upgrade. If the new configuration
 // rejects k, the result is a stand-in route that closes the session at once.
-func (r *RestoredRoutes) ForSession(k *session.Kept) *front.Route {
+func (r *RestoredRoutes) ForSession(k *session.Snapshot) *front.Route {
 	if k.Route < 0 {
 		return removedRoute
 	}
@@ -53,7 +53,7 @@ func (r *RestoredRoutes) ForCounters(number int) *session.Route {
 
 // CountClosed logs the clients that the new configuration has closed, adds them to closed by reason, and returns their number.
 func (r *RestoredRoutes) CountClosed(closed map[string]int) int {
-	return countEndings(r.migration.o.Log, slices.Concat(r.successors, r.migration.usedSuccessors()), closed)
+	return countClosedClients(r.migration.o.Log, slices.Concat(r.successors, r.migration.usedSuccessors()), closed)
 }
 
 // CloseRejected closes the restored sessions of w that are rejected for their certificate, their address or the rules of
@@ -97,9 +97,9 @@ func (p closingService) Open(ch session.Channel, _ *session.Request) session.Rec
 
 // Continue restores a rejected session from its saved state after a binary upgrade, and closes it. The real service
 // restores it first, so that its backend connection is closed cleanly too.
-func (p closingService) Continue(ch session.Channel, kept any, pass session.Passage) (recv session.Receiver) {
+func (p closingService) Continue(ch session.Channel, saved any, pass session.Passage) (recv session.Receiver) {
 	if s, ok := p.from.(session.Continuer); ok {
-		recv = s.Continue(ch, kept, pass)
+		recv = s.Continue(ch, saved, pass)
 	}
 	if p.from != nil {
 		session.Because(ch, session.ByLogin)

@@ -57,7 +57,7 @@ func (v *RuleChange) sameOrigins() bool {
 }
 
 // CheckSession returns why the new rules close the session k, or nil if it may stay.
-func (v *RuleChange) CheckSession(k *session.Kept) *Cause {
+func (v *RuleChange) CheckSession(k *session.Snapshot) *Cause {
 	if v == nil {
 		return nil
 	}
@@ -76,46 +76,46 @@ func (v *RuleChange) CheckSession(k *session.Kept) *Cause {
 	return &ServiceTypeChanged
 }
 
-// CheckRequest returns why the new rules reject an HTTP request in flight, or nil. page is its Origin header. The service
+// CheckRequest returns why the new rules reject an HTTP request in flight, or nil. pageOrigin is its Origin header. The service
 // type does not matter, since the request finishes with the old service.
-func (v *RuleChange) CheckRequest(user, page string) *Cause {
+func (v *RuleChange) CheckRequest(user, pageOrigin string) *Cause {
 	switch {
 	case v == nil:
 		return nil
 	case v.needsNewCertificate():
 		return &CertificateNeeded
-	case v.checkOrigin(page) == &OriginDenied: // Only a certain denial counts: the origin may be allowed for other methods than GET.
+	case v.checkOrigin(pageOrigin) == &OriginDenied: // Only a certain denial counts: the origin may be allowed for other methods than GET.
 		return &OriginDenied
 	}
 	return v.checkUser(user)
 }
 
 // isInInnerHandshake reports whether a client is still in KAAZING's extended handshake, and so has not logged in yet.
-func isInInnerHandshake(k *session.Kept) bool {
-	ws, ok := k.What.(*websocket.KeptWebSocket)
+func isInInnerHandshake(k *session.Snapshot) bool {
+	ws, ok := k.What.(*websocket.WebSocketSnapshot)
 	if ok {
 		_, ok = ws.Receiver.(*front.KeptInner)
 	}
 	return ok
 }
 
-func (v *RuleChange) checkOrigin(page string) *Cause {
+func (v *RuleChange) checkOrigin(pageOrigin string) *Cause {
 	switch {
-	case page == "" || v.sameOrigins() || allows(v.now.Origins, page):
+	case pageOrigin == "" || v.sameOrigins() || allows(v.now.Origins, pageOrigin):
 		return nil
-	case v.now.Origins.CoversPage(page):
-		if !allows(v.before.Origins, page) { // The old list lacked the origin too, so this was a same-origin request.
+	case v.now.Origins.CoversPage(pageOrigin):
+		if !allows(v.before.Origins, pageOrigin) { // The old list lacked the origin too, so this was a same-origin request.
 			return nil
 		}
 		return &OriginsChanged
-	case page == session.OtherOrigin || !allows(v.before.Origins, page): // The origin is unknown, or a balancer has admitted it.
+	case pageOrigin == session.OtherOrigin || !allows(v.before.Origins, pageOrigin): // The origin is unknown, or a balancer has admitted it.
 		return &OriginsChanged
 	}
 	return &OriginDenied
 }
 
-func allows(p *origin.Policy, page string) bool {
-	return origin.Decide(p, &origin.Request{Method: []byte("GET"), Origin: []byte(page)}).Verdict == origin.Allow
+func allows(p *origin.Policy, pageOrigin string) bool {
+	return origin.Decide(p, &origin.Request{Method: []byte("GET"), Origin: []byte(pageOrigin)}).Verdict == origin.Allow
 }
 
 func (v *RuleChange) checkUser(name string) *Cause {

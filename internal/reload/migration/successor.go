@@ -12,12 +12,12 @@ import (
 
 // A successor says what becomes of the sessions of one old route, after a reload or an upgrade.
 type successor struct {
-	from      *RetiredRoute
-	route     *front.Route             // route is the new route, or nil if the service was removed.
-	change    *RuleChange              // change is nil if the new rules affect no client.
-	continues bool                     // continues is set if the new service can take over open sessions.
-	site      session.ClaimHolder      // site is the new service, if it counts requests toward backend limits.
-	endings   map[*Cause]*closingRoute // endings has a route for each cause for which sessions may be closed.
+	from          *RetiredRoute
+	route         *front.Route             // route is the new route, or nil if the service was removed.
+	change        *RuleChange              // change is nil if the new rules affect no client.
+	continues     bool                     // continues is set if the new service can take over open sessions.
+	claims        session.ClaimHolder      // claims is the new service, if it counts requests toward backend limits.
+	closingRoutes map[*Cause]*closingRoute // closingRoutes has a route for each cause for which sessions may be closed.
 }
 
 // A closingRoute counts the sessions that are closed for one cause. An upgrade restores them on this route, whose service
@@ -28,15 +28,15 @@ type closingRoute struct {
 }
 
 func newSuccessor(l *catalog.Catalog, from *RetiredRoute, realmsNow map[string]*wire.Realm) *successor {
-	s, r := &successor{from: from, endings: make(map[*Cause]*closingRoute)}, &from.route
+	s, r := &successor{from: from, closingRoutes: make(map[*Cause]*closingRoute)}, &from.route
 	now := l.ReplacementRoute(r)
 	if now == nil {
-		s.addEnding(&ServiceRemoved, &front.Route{Route: session.Route{Accept: r.Accept, Name: r.Service}})
+		s.addClosingRoute(&ServiceRemoved, &front.Route{Route: session.Route{Accept: r.Accept, Name: r.Service}})
 		return s
 	}
 	service := l.ServiceOf(now)
 	s.route, s.continues = now, adoptsSessions(service)
-	s.site = service.Claims
+	s.claims = service.Claims
 	s.setChange(CompareRules(r.Rules, l.RulesOf(now), from.realms, realmsNow))
 	return s
 }
@@ -47,25 +47,25 @@ func (s *successor) setChange(v *RuleChange) {
 	s.change = v
 	if v != nil {
 		for _, f := range closeCauses {
-			s.addEnding(f, s.route)
+			s.addClosingRoute(f, s.route)
 		}
 	}
 }
 
-func (s *successor) addEnding(f *Cause, r *front.Route) {
+func (s *successor) addClosingRoute(f *Cause, r *front.Route) {
 	from := r.Service
 	if s.change != nil && !s.change.sameType() {
 		from = nil // A service of another type would treat the client as a new one.
 	}
 	e := &closingRoute{Route: front.Route{
 		Route:  session.Route{Accept: r.Accept, Name: r.Name, Path: r.Path, Options: r.Options, Service: closingService{*f, from}},
-		Events: r.Events, Guard: r.Guard, Origins: r.Origins, Strict: r.Strict,
+		Events: r.Events, Authenticator: r.Authenticator, Origins: r.Origins, Strict: r.Strict,
 	}}
-	s.endings[f] = e
+	s.closingRoutes[f] = e
 }
 
 // assignRoute returns the route on which an upgrade restores a session: the new one, or a [closingRoute], which counts it.
-func (s *successor) assignRoute(k *session.Kept) *front.Route {
+func (s *successor) assignRoute(k *session.Snapshot) *front.Route {
 	f := &ServiceRemoved
 	if s.route != nil {
 		f = s.change.CheckSession(k)
@@ -73,14 +73,14 @@ func (s *successor) assignRoute(k *session.Kept) *front.Route {
 	if f == nil {
 		return s.route
 	}
-	e := s.endings[f]
+	e := s.closingRoutes[f]
 	e.clients.Add(1)
 	return &e.Route
 }
 
 // countClosed counts a client that is closed for the given cause.
 func (s *successor) countClosed(why *Cause) {
-	if e := s.endings[why]; e != nil {
+	if e := s.closingRoutes[why]; e != nil {
 		e.clients.Add(1)
 	} else {
 		countAt(&s.route.Route, why)
@@ -102,14 +102,14 @@ func countAt(r *session.Route, why *Cause) {
 // routeForCounters returns the route that takes over the traffic counters of the old one.
 func (s *successor) routeForCounters() *session.Route {
 	if s.route == nil {
-		return &s.endings[&ServiceRemoved].Route.Route
+		return &s.closingRoutes[&ServiceRemoved].Route.Route
 	}
 	return &s.route.Route
 }
 
-// countEndings logs how many clients the new configuration has closed on the routes in list, adds them to closed by
+// countClosedClients logs how many clients the new configuration has closed on the routes in list, adds them to closed by
 // reason, and returns the total.
-func countEndings(log *slog.Logger, list []*successor, closed map[string]int) (all int) {
+func countClosedClients(log *slog.Logger, list []*successor, closed map[string]int) (all int) {
 	count := func(r *front.Route, f *Cause, n int64) {
 		if n > 0 {
 			all += int(n)
@@ -118,7 +118,7 @@ func countEndings(log *slog.Logger, list []*successor, closed map[string]int) (a
 		}
 	}
 	for _, s := range list {
-		for f, e := range s.endings {
+		for f, e := range s.closingRoutes {
 			count(&e.Route, f, e.clients.Load())
 		}
 		if s.route != nil {

@@ -20,7 +20,7 @@ import (
 type LoopState struct {
 	wire.Loop
 	StreamRows  []accept.KeptStream
-	SessionRows []session.Kept
+	SessionRows []session.Snapshot
 	ServiceRows []ServiceState
 
 	// These fields are used only while the state is written to a spool file.
@@ -51,15 +51,15 @@ func (l *LoopState) OpenSpool() (fd int, err error) {
 }
 
 // AddSession appends a session. If a spool file is open, sessions are written to it in batches.
-func (l *LoopState) AddSession(k *session.Kept) error {
+func (l *LoopState) AddSession(k *session.Snapshot) error {
 	l.SessionRows = append(l.SessionRows, *k)
 	if l.spool == nil || len(l.SessionRows) < batchSize {
 		return nil
 	}
-	return l.spoolConversations()
+	return l.spoolSessions()
 }
 
-func (l *LoopState) spoolConversations() error {
+func (l *LoopState) spoolSessions() error {
 	batch := &wire.Batch{Conversations: l.batch.Set(l.SessionRows)}
 	l.Spool.Conversations += len(l.SessionRows)
 	l.spooledFiles = appendFiles(l.spooledFiles, l.SessionRows)
@@ -88,7 +88,7 @@ func (l *LoopState) Encode() ([]byte, error) {
 	l.Services = columns.Of(l.ServiceRows)
 	if l.spool == nil {
 		l.Streams, l.Conversations = columns.Of(l.StreamRows), columns.Of(l.SessionRows)
-	} else if err := cmp.Or(l.spoolConversations(), l.spoolStreams()); err != nil {
+	} else if err := cmp.Or(l.spoolSessions(), l.spoolStreams()); err != nil {
 		return nil, fmt.Errorf("state not written: %w", err)
 	}
 	var b bytes.Buffer
@@ -110,7 +110,7 @@ func (l *LoopState) Decode(b []byte) error {
 }
 
 func (l *LoopState) readSpool() error {
-	l.StreamRows, l.SessionRows = make([]accept.KeptStream, 0, l.Spool.Streams), make([]session.Kept, 0, l.Spool.Conversations)
+	l.StreamRows, l.SessionRows = make([]accept.KeptStream, 0, l.Spool.Streams), make([]session.Snapshot, 0, l.Spool.Conversations)
 	in := gob.NewDecoder(takeover.Spool(l.Spool.FD).Reader())
 	b := wire.Batch{Streams: new(columns.Table), Conversations: new(columns.Table)}
 	for len(l.StreamRows) < l.Spool.Streams || len(l.SessionRows) < l.Spool.Conversations {
@@ -165,9 +165,9 @@ func (l *LoopState) Files() []int {
 	return list
 }
 
-func appendFiles(list []int, conversations []session.Kept) []int {
-	for i := range conversations {
-		list = append(list, FilesOf(conversations[i].What)...)
+func appendFiles(list []int, sessions []session.Snapshot) []int {
+	for i := range sessions {
+		list = append(list, FilesOf(sessions[i].What)...)
 	}
 	return list
 }

@@ -23,7 +23,7 @@ func TestSpoolHoldsWhatTheStateHolds(t *testing.T) {
 	}
 	defer unix.Close(fd)
 	for i := range rows {
-		k := session.Kept{ID: uint32(i), What: &websocket.KeptWebSocket{Transport: i}}
+		k := session.Snapshot{ID: uint32(i), What: &websocket.WebSocketSnapshot{Transport: i}}
 		s := accept.KeptStream{Conn: engine.Kept{FD: i, Lent: []engine.KeptChunk{{Bytes: message, Sent: i, Lent: true}}}}
 		if err := written.AddSession(&k); err != nil {
 			t.Fatal(err)

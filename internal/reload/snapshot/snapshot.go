@@ -33,12 +33,12 @@ type Summary struct {
 	// FromOlder is set if the old program is release 1.6.0 or older, to which a failed upgrade may be unable to roll back.
 	FromOlder bool
 
-	doors []inherit.Kept
+	listeners []inherit.Kept
 }
 
 // AccessLogPipe returns a copy of the pipe or device that the old process had open as its access log at path, or nil.
 func (s Summary) AccessLogPipe(path string) *os.File {
-	for _, k := range s.doors {
+	for _, k := range s.listeners {
 		if k.Network == PipeNetwork && k.Addr == path {
 			return inherit.File(k.FD)
 		}
@@ -55,15 +55,15 @@ const (
 // RestoreBytes estimates how much restoring the state allocates, without the data that is queued for slow peers.
 func (s Summary) RestoreBytes() int64 { return restoreBase + restorePerSocket*int64(s.Sockets) }
 
-// Summarize reads the summary of an encoded snapshot. returned means that the upgrade has failed and was rolled back, so
+// Summarize reads the summary of an encoded snapshot. rolledBack means that the upgrade has failed and was rolled back, so
 // the previous configuration applies. release is this program's version, for error messages.
-func Summarize(b []byte, returned bool, release string) (Summary, error) {
+func Summarize(b []byte, rolledBack bool, release string) (Summary, error) {
 	s, err := readState(b, release)
 	if err != nil {
 		return Summary{}, err
 	}
-	sum := Summary{Config: s.Config, Sockets: len(s.Files), FromOlder: !s.Previous.IsSnapshot(), doors: s.Doors}
-	if returned {
+	sum := Summary{Config: s.Config, Sockets: len(s.Files), FromOlder: !s.Previous.IsSnapshot(), listeners: s.Doors}
+	if rolledBack {
 		sum.Config = s.Previous
 	}
 	return sum, nil
@@ -186,9 +186,9 @@ func (s *Snapshot) EncodeMonitoring() error {
 // to survive exec. all is their union. closeOnExec has those that are only in files, whose close-on-exec flag must
 // still be cleared.
 func InheritedFiles(files []int, conns engine.Inheritable) (all, closeOnExec []int) {
-	var wanted, open fdSet
-	wanted.add(files...)
+	var referenced, open fdSet
+	referenced.add(files...)
 	sockets := slices.AppendSeq(make([]int, 0, len(files)), conns.FDs())
 	open.add(sockets...)
-	return append(files, wanted.missing(sockets)...), open.missing(files)
+	return append(files, referenced.missing(sockets)...), open.missing(files)
 }

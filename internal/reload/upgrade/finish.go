@@ -33,14 +33,14 @@ func (u *upgrader) finishRequests(ctx context.Context) (undo func()) {
 	defer cancel()
 	// findUnfinished misses some HTTP/2 requests, such as those that wait for a login. They get a short grace period, and so
 	// do endless streams such as those of a broadcast.
-	asked, servesGRPC := time.Time{}, u.servesGRPC()
+	goAwayAt, servesGRPC := time.Time{}, u.servesGRPC()
 	http2 := func() bool {
 		// A gRPC client reconnects with HTTP/2 at once, so it gets GOAWAY less often.
-		if !servesGRPC || time.Since(asked) >= accept.UpgradeGrace {
-			asked = time.Now()
+		if !servesGRPC || time.Since(goAwayAt) >= accept.UpgradeGrace {
+			goAwayAt = time.Now()
 			u.sockets.LeaveHTTP2()
 		}
-		if u.Listeners.Answering() <= 0 {
+		if u.Listeners.HTTP2Conns() <= 0 {
 			return false
 		}
 		return time.Since(began) < accept.UpgradeGrace || u.sockets.IsFlushingHTTP2()

@@ -44,12 +44,12 @@ func (u *upgrader) freezeLoops(ctx context.Context, s *wire.State, late int, rou
 			}
 		}
 	}
-	keep := func(l *engine.Loop, f *frozenLoop) error { return u.saveLoop(l, f, routes) }
+	save := func(l *engine.Loop, f *frozenLoop) error { return u.saveLoop(l, f, routes) }
 	settle := step(false, func(l *engine.Loop, _ *frozenLoop) error { l.CatchUp(); return nil })
 	thaw, ok := u.sockets.Freeze(ctx, late,
 		step(true, func(l *engine.Loop, f *frozenLoop) error {
 			f.stopped = time.Now()
-			if err := keep(l, f); err != nil {
+			if err := save(l, f); err != nil {
 				return err
 			}
 			if len(f.evictions) > 0 || f.passage.Incomplete {
@@ -57,7 +57,7 @@ func (u *upgrader) freezeLoops(ctx context.Context, s *wire.State, late int, rou
 			}
 			return nil
 		}),
-		step(false, u.evictSessions), settle, step(false, endLeftovers), settle, step(false, keep),
+		step(false, u.evictSessions), settle, step(false, endLeftovers), settle, step(false, save),
 	)
 	if !ok {
 		return nil, nil, session.ErrStopped
@@ -98,13 +98,13 @@ func (u *upgrader) saveLoop(l *engine.Loop, f *frozenLoop, routes routeNumbers) 
 		ServiceRows: u.saveServices(w.Worker, p),
 	}
 	if !p.Reads(2) || !takeover.Supported {
-		k.SessionRows = make([]session.Kept, 0, w.Count())
+		k.SessionRows = make([]session.Snapshot, 0, w.Count())
 	} else {
 		spool, err := k.OpenSpool()
 		if err != nil {
 			return err
 		}
-		f.spools, k.Poller = append(f.spools, spool), l.KeepPoller()
+		f.spools, k.Poller = append(f.spools, spool), l.SnapshotPoller()
 	}
 	f.refused = nil
 	for c := range w.All() {

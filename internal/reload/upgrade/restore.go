@@ -140,9 +140,9 @@ func (u *restorer) restoreLoop(w *front.Worker, r *restoredLoop) {
 	u.routes.CloseRejected(w)
 }
 
-func (u *restorer) restoreSession(w *front.Worker, k *session.Kept, p *accept.Passage) {
+func (u *restorer) restoreSession(w *front.Worker, k *session.Snapshot, p *accept.Passage) {
 	route := u.routes.ForSession(k)
-	if _, relay := k.What.(*front.KeptRelay); relay {
+	if _, relay := k.What.(*front.RelaySnapshot); relay {
 		if s := u.Services.ServiceOf(route); s != nil && s.Claims != nil {
 			w.RestoreSession(k, route, claimPassage{p, s.Claims})
 			return

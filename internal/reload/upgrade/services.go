@@ -10,9 +10,9 @@ import (
 
 // saveServices saves the state that services and tunnels have on the loop of w, apart from sessions.
 func (u *upgrader) saveServices(w *session.Worker, p *accept.Passage) (list []snapshot.ServiceState) {
-	u.Tunnels.SnapshotLoopState(u.Listeners.Engine.Loop(w.Index), accept.OfNoClient{Passage: p}, func(name string, what any) { list = append(list, snapshot.ServiceState{Name: name, What: what}) })
+	u.Tunnels.SnapshotLoopState(u.Listeners.Engine.Loop(w.Index), accept.TunnelPassage{Passage: p}, func(name string, what any) { list = append(list, snapshot.ServiceState{Name: name, What: what}) })
 	for _, s := range u.Services.All() {
-		k, ok := s.Handler.(loopKeeper)
+		k, ok := s.Handler.(loopSnapshotter)
 		if !ok {
 			continue
 		}
@@ -32,7 +32,7 @@ func (u *restorer) restoreServices(w *session.Worker, list []snapshot.ServiceSta
 				return
 			}
 			if s := u.Services.ByPreviousName(k.Name); s != nil {
-				if s, ok := s.Handler.(loopKeeper); ok && s.RestoreLoopState(w, k.What, p) {
+				if s, ok := s.Handler.(loopSnapshotter); ok && s.RestoreLoopState(w, k.What, p) {
 					return
 				}
 			}
@@ -41,14 +41,14 @@ func (u *restorer) restoreServices(w *session.Worker, list []snapshot.ServiceSta
 	}
 }
 
-// A loopKeeper is a service with state on each loop, apart from its sessions, that survives an upgrade.
-type loopKeeper interface {
+// A loopSnapshotter is a service with state on each loop, apart from its sessions, that survives an upgrade.
+type loopSnapshotter interface {
 	// SnapshotLoopState returns a snapshot of the service's state on the loop of w, and changes nothing. Its type must be registered
 	// with package columns. If it has a method Files() []int, the new process inherits those descriptors.
-	SnapshotLoopState(w *session.Worker, p session.Passage) (kept any)
+	SnapshotLoopState(w *session.Worker, p session.Passage) (saved any)
 	// RestoreLoopState restores that state, before the loop's sessions are restored and the service is started. It is called more
 	// than once for w if there are fewer loops now. It reports false if kept comes from another type of service.
-	RestoreLoopState(w *session.Worker, kept any, p session.Passage) bool
+	RestoreLoopState(w *session.Worker, saved any, p session.Passage) bool
 }
 
 // routeNumbers maps each route to its index in [catalog.Catalog.Routes], by which a snapshot refers to it.

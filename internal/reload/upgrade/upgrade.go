@@ -140,7 +140,7 @@ func (u *upgrader) retireHeartbeats(ctx context.Context) error {
 // awaitRequests gives the HTTP requests that cannot survive a binary upgrade time to finish.
 func (u *upgrader) awaitRequests(ctx context.Context) error {
 	u.onFailure(u.finishRequests(ctx))
-	u.late = u.Listeners.Answering()
+	u.late = u.Listeners.HTTP2Conns()
 	return context.Cause(ctx)
 }
 
@@ -178,7 +178,7 @@ func (u *upgrader) pauseRequests(ctx context.Context) error {
 	}
 	u.onFailure(u.holdRequests(ctx))
 	if u.servesGRPC() { // Later steps do not wait for u.late overdue HTTP/2 connections, so deduct those that have closed.
-		u.late = min(u.late, u.Listeners.Answering())
+		u.late = min(u.late, u.Listeners.HTTP2Conns())
 	}
 	return context.Cause(ctx)
 }

@@ -26,25 +26,25 @@ import (
 type connector struct {
 	session.Terminal
 	gatherer
-	backEnds []BackEnd
+	backends []BackEnd
 	started  atomic.Bool
 	stopped  atomic.Bool
 
-	lease upstream.Lease
-	known int // 1-based index of the backend whose connection was logged last
+	lease         upstream.Lease
+	loggedBackend int // 1-based index of the backend whose connection was logged last
 
 	ch       session.Dialed // nil between connections
 	up       bool
 	began    time.Time // when the dial began
-	said     assembly
+	assembly assembly
 	splitter splitter
-	fault    error // the error in splitting the backend's stream, or nil
+	splitErr error // the error in splitting the backend's stream, or nil
 
 	tears tearDetector
 }
 
 func newConnector(s *Service, list []BackEnd) *connector {
-	c := &connector{gatherer: gatherer{s: s}, backEnds: list}
+	c := &connector{gatherer: gatherer{s: s}, backends: list}
 	var backends []*upstream.Backend
 	for _, b := range list {
 		// No health check: each round of attempts starts with the first backend.
@@ -55,8 +55,8 @@ func newConnector(s *Service, list []BackEnd) *connector {
 	return c
 }
 
-// backEnd returns the backend that is connected or being dialed.
-func (c *connector) backEnd() *BackEnd { return &c.backEnds[c.lease.Backend().Index] }
+// backend returns the backend that is connected or being dialed.
+func (c *connector) backend() *BackEnd { return &c.backends[c.lease.Backend().Index] }
 
 func (c *connector) worker() *session.Worker { return c.s.o.Workers()[0] }
 
@@ -107,7 +107,7 @@ func (c *connector) MayRetry(error) bool          { return !c.stopped.Load() }
 
 func (c *connector) Dial() {
 	c.began = time.Now()
-	switch b := c.backEnd(); {
+	switch b := c.backend(); {
 	case b.WebSocket == nil:
 		c.ch = session.DialStream(c.worker(), c.lease.DialInfo(b.Path), c)
 	case b.WebSocket.Emulated:
@@ -163,28 +163,28 @@ func (c *connector) Connected(ch session.Channel) {
 	c.up = true
 	c.s.markGap(&c.flow)
 	c.lease.Connected(time.Since(c.began))
-	if number := c.lease.Backend().Index + 1; c.known != number {
-		c.known = number
+	if number := c.lease.Backend().Index + 1; c.loggedBackend != number {
+		c.loggedBackend = number
 		c.s.o.Logger.Info("back end connected", "addr", unixsock.Format(ch.RemoteAddr()))
 	}
 }
 
 // Frame implements [session.Receiver].
 func (c *connector) Frame(ch session.Channel, f *wsproto.Frame) {
-	raw := c.backEnd().WebSocket == nil
+	raw := c.backend().WebSocket == nil
 	switch {
 	case raw && !c.s.o.Bounds.none():
-		c.fault = c.splitter.split(c.s.o.Bounds, f.Data, c.s.o.MaxPending, func(message []byte) { c.add(ch, wsproto.OpBinary, message) })
-		if c.fault != nil {
+		c.splitErr = c.splitter.split(c.s.o.Bounds, f.Data, c.s.o.MaxPending, func(message []byte) { c.add(ch, wsproto.OpBinary, message) })
+		if c.splitErr != nil {
 			ch.Abort()
 		}
 		return
 	case raw:
 		if end := c.tears.observe(f.Data); end != "" {
-			c.s.o.Logger.Warn("clients get parts of messages", "backend", c.lease.Backend().Figures().URI, "remedy", fmt.Sprintf("its messages seem to end with %q: say so by <kz:message.end>", end))
+			c.s.o.Logger.Warn("clients get parts of messages", "backend", c.lease.Backend().Summary().URI, "remedy", fmt.Sprintf("its messages seem to end with %q: say so by <kz:message.end>", end))
 		}
 	}
-	c.said.frame(&c.gatherer, ch, f)
+	c.assembly.frame(&c.gatherer, ch, f)
 }
 
 // Drained implements [session.Receiver].
@@ -194,9 +194,9 @@ func (c *connector) Drained(session.Channel) {}
 // lost connection, the connector waits for the reconnect delay before it dials again.
 func (c *connector) Closed(ch session.Channel, _ wsproto.Code, _ []byte) {
 	c.gone(ch)
-	cause := cmp.Or(c.fault, causeOf(c.ch))
-	c.said.Release()
-	c.ch, c.said, c.splitter, c.fault = nil, assembly{}, splitter{}, nil
+	cause := cmp.Or(c.splitErr, causeOf(c.ch))
+	c.assembly.Release()
+	c.ch, c.assembly, c.splitter, c.splitErr = nil, assembly{}, splitter{}, nil
 	if !c.up {
 		c.attempt().Fail(upstream.Unreachable, cause)
 		return

@@ -35,7 +35,7 @@ func (r *recorder) SendShared(m *session.Shared) {
 		r.onSend()
 	}
 }
-func (r *recorder) Over() bool                 { return r.over }
+func (r *recorder) Congested() bool            { return r.over }
 func (r *recorder) SetHighWater(int)           {}
 func (r *recorder) Pause()                     { r.paused = true }
 func (r *recorder) Resume()                    { r.paused = false }

@@ -10,16 +10,16 @@ type hub struct {
 	subs paged.List[*subscriber]
 	from gatherer // collects the clients' messages, if those are broadcast
 
-	late   backlog // bursts held for subscribers that are behind, and for resuming
-	behind int     // number of subscribers that are behind
-	needed uint64  // number of the earliest burst that one of those subscribers has needed
-	window int     // the size limit of late, in bytes
-	keeps  int     // bytes of late that are retained for clients that resume
+	backlog     backlog // bursts held for subscribers that are behind, and for resuming
+	behind      int     // number of subscribers that are behind
+	needed      uint64  // number of the earliest burst that one of those subscribers has needed
+	window      int     // the size limit of late, in bytes
+	replayBytes int     // bytes of late that are retained for clients that resume
 
-	seen uint64 // sequence number of the next message
-	pos  string // the position after the latest message
+	nextSeq uint64 // sequence number of the next message
+	pos     string // the position after the latest message
 
-	before *backlog // the backlog that the positions of subscribers restored from a snapshot refer to
+	restoredBacklog *backlog // the backlog that the positions of subscribers restored from a snapshot refer to
 
 	queue    []*parcel // bursts not yet delivered to all subscribers; the first ones are those of pass
 	pass     pass
@@ -37,7 +37,7 @@ func (h *hub) begin(s *Service, w *session.Worker) {
 // configure applies the options of s.
 func (h *hub) configure(s *Service) {
 	h.from.s = s
-	h.window, h.keeps = max(s.o.MaxPending-s.mark(), s.o.Resume.Bytes), s.o.Resume.Bytes
+	h.window, h.replayBytes = max(s.o.MaxPending-s.mark(), s.o.Resume.Bytes), s.o.Resume.Bytes
 }
 
 // add subscribes s. Its first message is the one after the pass in progress.
@@ -66,8 +66,8 @@ func (h *hub) remove(s *subscriber) {
 	h.subs.Pop()
 }
 
-// waits records that a subscriber has fallen behind, and needs the backlog from burst number next on.
-func (h *hub) waits(next uint64) {
+// markBehind records that a subscriber has fallen behind, and needs the backlog from burst number next on.
+func (h *hub) markBehind(next uint64) {
 	if h.behind++; h.behind == 1 || next < h.needed {
 		h.needed = next
 	}
@@ -78,20 +78,20 @@ func (h *hub) waits(next uint64) {
 func (h *hub) caughtUp() {
 	switch h.behind--; {
 	case h.behind > 0:
-	case h.keeps == 0:
+	case h.replayBytes == 0:
 		h.dropBacklog()
 	default:
-		end := h.late.end()
+		end := h.backlog.end()
 		if h.pass.burst != nil { // the last burst may still be being delivered
 			end--
 		}
-		for n := max(h.needed, h.late.first); n < end; n++ {
-			h.late.at(n).Forget()
+		for n := max(h.needed, h.backlog.first); n < end; n++ {
+			h.backlog.at(n).Forget()
 		}
 	}
 }
 
 func (h *hub) dropBacklog() {
-	h.late.empty()
+	h.backlog.empty()
 	h.pass.stored = false
 }

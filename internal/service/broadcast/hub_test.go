@@ -32,8 +32,8 @@ func TestSlowIsCut(t *testing.T) {
 	say("4", "5")
 	slow.hears(t, "slow", "1")
 	late.hears(t, "late", "1 2 3")
-	if slow.aborts != 1 || r.s.cut.Load() != 1 || r.s.dropped.Load() != 0 {
-		t.Errorf("aborted %d times, cut %d, dropped %d; want 1, 1, 0", slow.aborts, r.s.cut.Load(), r.s.dropped.Load())
+	if slow.aborts != 1 || r.s.disconnected.Load() != 1 || r.s.dropped.Load() != 0 {
+		t.Errorf("aborted %d times, cut %d, dropped %d; want 1, 1, 0", slow.aborts, r.s.disconnected.Load(), r.s.dropped.Load())
 	}
 	slow.ends()
 	late.over = false
@@ -59,7 +59,7 @@ func TestBacklogIsShared(t *testing.T) {
 		}
 		r.open(0).forget = true
 		held := func() (n int) {
-			for _, m := range h.late.bursts {
+			for _, m := range h.backlog.bursts {
 				n += m.Len()
 			}
 			return n
@@ -72,8 +72,8 @@ func TestBacklogIsShared(t *testing.T) {
 			h.deliver(burst(string(make([]byte, limit/50))))
 			r.settle()
 		}
-		if n := held(); n != h.late.size || n > limit || n < limit/2 {
-			t.Errorf("drop oldest %v: %d bytes held, %d counted, limit %d", drop, n, h.late.size, limit)
+		if n := held(); n != h.backlog.size || n > limit || n < limit/2 {
+			t.Errorf("drop oldest %v: %d bytes held, %d counted, limit %d", drop, n, h.backlog.size, limit)
 		}
 		for i, c := range slow {
 			if i%2 == 0 {
@@ -121,8 +121,8 @@ func TestDropOldest(t *testing.T) {
 	say(8, 8)
 	slow.hears(t, "slow", "1 4 5 6 7 8")
 	fast.hears(t, "fast", "1 2 3 4 5 6 7 8")
-	if r.s.dropped.Load() != 2 || r.s.cut.Load() != 0 || slow.aborts != 0 {
-		t.Errorf("dropped %d, cut %d, aborted %d; want 2, 0, 0", r.s.dropped.Load(), r.s.cut.Load(), slow.aborts)
+	if r.s.dropped.Load() != 2 || r.s.disconnected.Load() != 0 || slow.aborts != 0 {
+		t.Errorf("dropped %d, cut %d, aborted %d; want 2, 0, 0", r.s.dropped.Load(), r.s.disconnected.Load(), slow.aborts)
 	}
 }
 
@@ -235,8 +235,8 @@ func TestCutDuringDelivery(t *testing.T) {
 	for i, c := range subs {
 		c.hears(t, fmt.Sprint("subscriber ", i), []string{"1 2", ""}[i%2])
 	}
-	if r.s.cut.Load() != 3 {
-		t.Errorf("cut = %d, want 3", r.s.cut.Load())
+	if r.s.disconnected.Load() != 3 {
+		t.Errorf("cut = %d, want 3", r.s.disconnected.Load())
 	}
 	checkHub(t, h, 3)
 }

@@ -94,13 +94,13 @@ func (s *Service) Hold() (goOn func()) {
 
 // SnapshotLoopState is for an upgrade.
 func (s *Service) SnapshotLoopState(w *session.Worker, p session.Passage) any {
-	late := &s.hubs[w.Index].late
+	late := &s.hubs[w.Index].backlog
 	k := &KeptLoop{First: late.first}
 	for _, m := range late.bursts {
 		k.Late = append(k.Late, m.Keep())
 	}
 	if w.Index == 0 {
-		k.Service = &KeptService{Dropped: s.dropped.Load(), Cut: s.cut.Load(), BackEnds: outage.Snapshot(upstream.StatsOf(s.backends))}
+		k.Service = &KeptService{Dropped: s.dropped.Load(), Cut: s.disconnected.Load(), BackEnds: outage.Snapshot(upstream.StatsOf(s.backends))}
 		s.index.snapshot(k.Service)
 		for _, src := range s.sources {
 			src.keep(k.Service, p)
@@ -120,11 +120,11 @@ func (s *Service) RestoreLoopState(w *session.Worker, kept any, p session.Passag
 		return true
 	}
 	s.dropped.Add(k.Service.Dropped)
-	s.cut.Add(k.Service.Cut)
+	s.disconnected.Add(k.Service.Cut)
 	outage.Restore(upstream.StatsOf(s.backends), k.Service.BackEnds)
-	s.index.restore(k.Service, s.hub(w).late.bursts)
+	s.index.restore(k.Service, s.hub(w).backlog.bursts)
 	if s.index != nil && s.index.restored {
-		s.seedAddedLoops(slices.Clone(s.hub(w).late.bursts))
+		s.seedAddedLoops(slices.Clone(s.hub(w).backlog.bursts))
 	}
 	for _, src := range s.sources {
 		src.resume(k.Service, p)
@@ -141,11 +141,11 @@ func (s *Service) seedAddedLoops(bursts []*session.Shared) {
 	for _, w := range s.o.Workers()[1:] {
 		w.Loop.Post(func() {
 			h := s.hub(w)
-			if len(h.late.bursts) > 0 {
+			if len(h.backlog.bursts) > 0 {
 				return
 			}
 			for _, m := range bursts {
-				h.late.add(m, h.keeps)
+				h.backlog.add(m, h.replayBytes)
 				h.advance(m)
 			}
 		})
@@ -155,19 +155,19 @@ func (s *Service) seedAddedLoops(bursts []*session.Shared) {
 // resume takes over a backlog. That of a second loop, of which this one has the subscribers as
 // well, is only for them to be sent at once.
 func (h *hub) resume(k *KeptLoop) {
-	h.before = &h.late
+	h.restoredBacklog = &h.backlog
 	if h.behind > 0 {
-		h.before = new(backlog)
+		h.restoredBacklog = new(backlog)
 	}
-	*h.before = backlog{first: k.First}
+	*h.restoredBacklog = backlog{first: k.First}
 	for i := range k.Late {
-		h.before.add(h.from.s.index.restoreBurst(&k.Late[i]), h.window)
+		h.restoredBacklog.add(h.from.s.index.restoreBurst(&k.Late[i]), h.window)
 	}
-	if n := len(h.before.bursts); n > 0 {
-		h.advance(h.before.bursts[n-1])
+	if n := len(h.restoredBacklog.bursts); n > 0 {
+		h.advance(h.restoredBacklog.bursts[n-1])
 	}
 	h.from.w.Loop.Post(func() {
-		if h.before = nil; h.behind == 0 && h.keeps == 0 {
+		if h.restoredBacklog = nil; h.behind == 0 && h.replayBytes == 0 {
 			h.dropBacklog()
 		}
 	})
@@ -175,21 +175,21 @@ func (h *hub) resume(k *KeptLoop) {
 
 // rejoin puts s where it was in the backlog of the old process.
 func (h *hub) rejoin(s *subscriber, next uint64) {
-	switch h.before {
+	switch h.restoredBacklog {
 	case nil:
-	case &h.late:
+	case &h.backlog:
 		s.pace, s.next = behind, next
-		h.waits(next)
+		h.markBehind(next)
 		h.from.w.Loop.Post(func() { s.Drained(s.ch) }) // the limits may be others now
 	default:
-		for n := max(next, h.before.first); n < h.before.end(); n++ {
-			s.ch.SendShared(h.before.at(n))
+		for n := max(next, h.restoredBacklog.first); n < h.restoredBacklog.end(); n++ {
+			s.ch.SendShared(h.restoredBacklog.at(n))
 		}
 	}
 }
 
 // Keep implements [session.Session].
-func (s *subscriber) Keep(session.Passage) (any, bool) {
+func (s *subscriber) Snapshot(session.Passage) (any, bool) {
 	said := s.said.keep()
 	if s.pace == steady && said == (KeptAssembly{}) {
 		return nil, true

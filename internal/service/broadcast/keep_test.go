@@ -37,7 +37,7 @@ func (r *rig) reload(loops int, o Options, clients ...*client) (*rig, *passage) 
 			if c.w != w {
 				continue
 			}
-			kept, ok := c.recv.(httpsite.Keeper).Keep(p)
+			kept, ok := c.recv.(httpsite.Snapshotter).Snapshot(p)
 			if !ok {
 				r.t.Fatal("a client cannot go on")
 			}
@@ -76,11 +76,11 @@ func TestReload(t *testing.T) {
 			c.hears(t, "the slow", "a b c d")
 		}
 		for i := range r.s.hubs {
-			if h := &r.s.hubs[i]; h.behind != 0 || len(h.late.bursts) != 0 || h.before != nil {
-				t.Errorf("hub %d keeps %d bursts", i, len(h.late.bursts))
+			if h := &r.s.hubs[i]; h.behind != 0 || len(h.backlog.bursts) != 0 || h.restoredBacklog != nil {
+				t.Errorf("hub %d keeps %d bursts", i, len(h.backlog.bursts))
 			}
 		}
-		if n := r.s.BackEnds()[0].Figures().Connections; n != 1 {
+		if n := r.s.BackEnds()[0].Summary().Connections; n != 1 {
 			t.Errorf("%d connections to the back end", n)
 		}
 		b.Lose()
@@ -142,7 +142,7 @@ func TestReloadDatagrams(t *testing.T) {
 	listener := r.open(0)
 	r.loops[0].Posted = make(chan func(), 10)
 	r.s.Start()
-	for r.s.BackEnds()[0].Figures().Connections == 0 {
+	for r.s.BackEnds()[0].Summary().Connections == 0 {
 		time.Sleep(time.Millisecond)
 	}
 	from, err := net.DialUDP("udp4", nil, net.UDPAddrFromAddrPort(at))

@@ -20,7 +20,7 @@ type listener struct {
 	s      *Service
 	uri    string
 	addrs  func() []netip.AddrPort
-	down   *outage.BackEnd
+	down   *outage.Stats
 	cancel context.CancelFunc
 	done   sync.WaitGroup
 	flow   flow

@@ -56,7 +56,7 @@ func (h *hub) deliverSlice() {
 // beginPass joins as many queued bursts as fit into one, so that each subscriber costs one write for all of them.
 func (h *hub) beginPass() {
 	// After a reload that turns resuming off, new clients have no token and would take markers for feed data.
-	if h.queue[0].Positions != nil && h.keeps == 0 {
+	if h.queue[0].Positions != nil && h.replayBytes == 0 {
 		h.queue[0] = h.queue[0].withoutPositions()
 	}
 	n, room := 1, min(burstSize, h.from.s.o.MaxPending/2)-h.queue[0].Footprint()
@@ -69,8 +69,8 @@ func (h *hub) beginPass() {
 	switch {
 	case h.behind > 0:
 		h.store(h.window)
-	case h.keeps > 0:
-		h.store(max(h.keeps, h.pass.burst.Len())) // a subscriber that falls behind in this pass needs all of it
+	case h.replayBytes > 0:
+		h.store(max(h.replayBytes, h.pass.burst.Len())) // a subscriber that falls behind in this pass needs all of it
 	}
 }
 
@@ -87,19 +87,19 @@ func (h *hub) endPass() {
 // memory.
 func (h *hub) store(limit int) {
 	p := &h.pass
-	p.stored, p.first = true, h.late.end()
+	p.stored, p.first = true, h.backlog.end()
 	for _, part := range h.queue[:p.parcels] {
-		h.late.add(&part.Shared, limit)
+		h.backlog.add(&part.Shared, limit)
 	}
 }
 
-// keep holds the bursts of the current pass in the backlog for a subscriber that has fallen behind, and returns the
+// retainPass holds the bursts of the current pass in the backlog for a subscriber that has fallen behind, and returns the
 // number of the first.
-func (h *hub) keep() uint64 {
+func (h *hub) retainPass() uint64 {
 	if !h.pass.stored {
 		h.store(h.window)
 	}
-	h.waits(h.pass.first)
+	h.markBehind(h.pass.first)
 	return h.pass.first
 }
 

@@ -131,7 +131,7 @@ func TestJoinedBurstHasThePositionsOfItsParts(t *testing.T) {
 		}
 		return list
 	}
-	published := r.s.hubs[0].late.bursts
+	published := r.s.hubs[0].backlog.bursts
 	if len(published) != 8 || len(c.bursts) >= 8 || !slices.Equal(ids(c.bursts), ids(published)) {
 		t.Errorf("%d bursts with %q, of %d with %q", len(c.bursts), ids(c.bursts), len(published), ids(published))
 	}

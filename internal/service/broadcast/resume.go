@@ -57,7 +57,7 @@ func (s *subscriber) seek(deadline time.Time) {
 	c, now := s.cursor, time.Now()
 	n, v := s.service().index.find(c, now.UnixMilli(), s.h.payload)
 	switch {
-	case v == position.Found && n < s.h.seen:
+	case v == position.Found && n < s.h.nextSeq:
 		s.endSeek()
 		s.replay(n, c)
 	case v != position.Gap && runclock.Until(deadline) > 0:
@@ -72,7 +72,7 @@ func (s *subscriber) endSeek() { s.pace, s.pass, s.cursor = steady, s.h.pass.num
 
 // sendPosition sends a position, preceded by a gap unless gap is nil.
 func (s *subscriber) sendPosition(pos string, gap *time.Duration) {
-	p := &session.Positions{First: s.h.seen, IDs: []string{pos}, Token: s.service().index.token}
+	p := &session.Positions{First: s.h.nextSeq, IDs: []string{pos}, Token: s.service().index.token}
 	if gap != nil {
 		p.Gap, p.Away = true, *gap
 	}
@@ -88,7 +88,7 @@ func (s *subscriber) sendGap(away int64) {
 
 // replay sends the messages after number last, the last one that the client received.
 func (s *subscriber) replay(last uint64, c *cursor) {
-	late := &s.h.late
+	late := &s.h.backlog
 	i := sort.Search(len(late.bursts), func(i int) bool { return late.bursts[i].End() > last+1 })
 	if i < len(late.bursts) && late.bursts[i].Positions.First > last+1 {
 		s.sendGap(max(time.Now().UnixMilli()-c.id.At, 1))
@@ -107,20 +107,20 @@ func (s *subscriber) replay(last uint64, c *cursor) {
 		i++
 	}
 	s.pace, s.next = behind, late.first+uint64(i)
-	s.h.waits(s.next)
+	s.h.markBehind(s.next)
 	s.catchUp()
 }
 
 // advance records the loop's position in the feed.
 func (h *hub) advance(m *session.Shared) {
 	if p := m.Positions; p != nil {
-		h.seen, h.pos = m.End(), p.IDs[len(p.IDs)-1]
+		h.nextSeq, h.pos = m.End(), p.IDs[len(p.IDs)-1]
 	}
 }
 
 // payload returns the payload of a message in the loop's replay buffer.
 func (h *hub) payload(number uint64) (p []byte, ok bool) {
-	late := h.late.bursts
+	late := h.backlog.bursts
 	i := sort.Search(len(late), func(i int) bool { return late[i].End() > number })
 	if i == len(late) || late[i].Positions.First > number {
 		return nil, false

@@ -234,7 +234,7 @@ func TestKeptPayloadsAreThereOnce(t *testing.T) {
 		t.Errorf("for the client that was behind a burst is framed %d times", made-2)
 	}
 	made = 0
-	bursts := r.s.hubs[0].late.bursts
+	bursts := r.s.hubs[0].backlog.bursts
 	for _, m := range bursts {
 		m.As(0, write)
 	}
@@ -253,7 +253,7 @@ func TestLoopsShareWhatIsKept(t *testing.T) {
 		r.settle()
 	}
 	for range 2 {
-		one, other := r.s.hubs[0].late.bursts, r.s.hubs[1].late.bursts
+		one, other := r.s.hubs[0].backlog.bursts, r.s.hubs[1].backlog.bursts
 		if len(one) < 3 || !slices.Equal(one, other) {
 			t.Errorf("the loops keep %d and %d bursts, which are not the same", len(one), len(other))
 		}
@@ -313,7 +313,7 @@ func TestSeekContinuesAfterTheIndexIsRestored(t *testing.T) {
 		}
 
 		r, p := newRig(t, 2, o), new(passage)
-		kept, _ := c.recv.(httpsite.Keeper).Keep(p)
+		kept, _ := c.recv.(httpsite.Snapshotter).Snapshot(p)
 		r.s.RestoreLoopState(r.workers[1], looptest.Carried(t, old.s.SnapshotLoopState(old.workers[1], p)), p)
 		c.w = r.workers[1]
 		c.recv = r.s.Continue(c, looptest.Carried(t, kept), p)
@@ -358,8 +358,8 @@ func TestAddedLoopsHaveTheReplayBuffer(t *testing.T) {
 		if got := strings.Join(c.heard, ""); got != "600\n" {
 			t.Errorf("heard %q", got)
 		}
-		if first, added := &r.s.hubs[0], &r.s.hubs[2]; added.pos != first.pos || !slices.Equal(added.late.bursts, first.late.bursts) {
-			t.Errorf("the added loop is at %q with %d bursts, the first at %q with %d", added.pos, len(added.late.bursts), first.pos, len(first.late.bursts))
+		if first, added := &r.s.hubs[0], &r.s.hubs[2]; added.pos != first.pos || !slices.Equal(added.backlog.bursts, first.backlog.bursts) {
+			t.Errorf("the added loop is at %q with %d bursts, the first at %q with %d", added.pos, len(added.backlog.bursts), first.pos, len(first.backlog.bursts))
 		}
 	})
 }

@@ -22,8 +22,8 @@ type State struct {
 	hubs        []hub        // by worker index; each is accessed only on its own loop
 	subscribers atomic.Int32 // total over all hubs
 
-	dropped atomic.Int64 // bursts that a slow subscriber missed
-	cut     atomic.Int64 // subscribers disconnected for being too slow
+	dropped      atomic.Int64 // bursts that a slow subscriber missed
+	disconnected atomic.Int64 // subscribers disconnected for being too slow
 }
 
 // NewState returns the state of a new service on that many event loops.
@@ -60,7 +60,7 @@ func (s *Service) Activate() {
 	for _, w := range s.o.Workers() {
 		h := s.hub(w)
 		h.configure(s)
-		if h.keeps > 0 {
+		if h.replayBytes > 0 {
 			continue
 		}
 		if h.pos = session.NoPosition; h.behind == 0 {
@@ -113,7 +113,7 @@ func (s *Service) takeIndex(r *feedIndex) {
 	case s.index == nil:
 	case r == nil:
 		for i := range s.hubs {
-			s.index.next = max(s.index.next, s.hubs[i].seen)
+			s.index.next = max(s.index.next, s.hubs[i].nextSeq)
 		}
 		s.index.restart()
 	default:
@@ -135,15 +135,15 @@ func (c *connector) activate(old *Service) source {
 		if !ok || !before.up || before.stopped.Load() {
 			continue
 		}
-		i := c.indexFor(before.backEnd().URI, old.o.Bounds)
+		i := c.indexFor(before.backend().URI, old.o.Bounds)
 		if i < 0 {
 			c.s.index.markDown()
 			continue
 		}
 		old.sources = slices.Delete(slices.Clone(old.sources), at, at+1)
-		before.s, before.backEnds, before.known = c.s, c.backEnds, i+1
+		before.s, before.backends, before.loggedBackend = c.s, c.backends, i+1
 		before.lease.Migrate(c.s.pool)
-		before.ch.Rehome(before, c.backEnds[i].WebSocket, session.DialInfo{Path: c.backEnds[i].Path})
+		before.ch.Rehome(before, c.backends[i].WebSocket, session.DialInfo{Path: c.backends[i].Path})
 		return before
 	}
 	return c

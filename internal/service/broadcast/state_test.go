@@ -64,8 +64,8 @@ func TestReloadsDuringAPassLoseAndRepeatNothing(t *testing.T) {
 	for i, c := range clients {
 		c.receivedAll(t, 1+5*max(i-4*session.PerTurn, 0), n)
 	}
-	if r.last(1).Closed || r.s.BackEnds()[0].Figures().Connections != 1 {
-		t.Errorf("backend closed: %t; %+v", back.Closed, r.s.BackEnds()[0].Figures())
+	if r.last(1).Closed || r.s.BackEnds()[0].Summary().Connections != 1 {
+		t.Errorf("backend closed: %t; %+v", back.Closed, r.s.BackEnds()[0].Summary())
 	}
 	if runtime.GC(); first.Value() != nil {
 		t.Error("the first service is still in memory")

@@ -43,8 +43,8 @@ func (s *subscriber) deliver(m *session.Shared) {
 		s.catchUp()
 	case s.pace != steady:
 	case len(m.Messages) == 0 && !s.wantsPositions(m):
-	case s.ch.Over():
-		s.pace, s.next = behind, s.h.keep()
+	case s.ch.Congested():
+		s.pace, s.next = behind, s.h.retainPass()
 	default:
 		s.ch.SendShared(m)
 	}
@@ -52,7 +52,7 @@ func (s *subscriber) deliver(m *session.Shared) {
 
 // catchUp sends what the client has missed, until it has enough to read again.
 func (s *subscriber) catchUp() {
-	late := &s.h.late
+	late := &s.h.backlog
 	if s.next < late.first {
 		if !s.service().o.DropOldest {
 			s.cutOff()
@@ -65,7 +65,7 @@ func (s *subscriber) catchUp() {
 		}
 	}
 	for s.pace == behind && s.next < late.end() {
-		if s.ch.Over() {
+		if s.ch.Congested() {
 			return
 		}
 		if s.ch.IsClosing() {
@@ -81,7 +81,7 @@ func (s *subscriber) catchUp() {
 
 // cutOff disconnects a client that has more than its limit to read.
 func (s *subscriber) cutOff() {
-	s.service().cut.Add(1)
+	s.service().disconnected.Add(1)
 	s.service().o.Logger.Info("subscriber cut", "addr", s.ch.RemoteAddr().String(), "bytes", s.service().o.MaxPending)
 	s.leaveBacklog(cut)
 	session.Because(s.ch, session.BySlowness)

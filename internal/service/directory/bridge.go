@@ -11,7 +11,7 @@ import (
 )
 
 // BridgePages returns the handler that serves NAME.html from the directory for `/?.kr=NAME` (protocol.md §1.9).
-func (h *Handler) BridgePages() httpsite.Site {
+func (h *Handler) BridgePages() httpsite.Handler {
 	b := &bridgePages{files: h}
 	b.disk = httpadapter.New(b, httpadapter.Options{MaxConcurrent: maxConcurrent, Header: conditional, NoClient: true})
 	return b
@@ -19,15 +19,15 @@ func (h *Handler) BridgePages() httpsite.Site {
 
 type bridgePages struct {
 	files *Handler
-	disk  *httpadapter.Site // disk runs ServeHTTP in a goroutine.
+	disk  *httpadapter.Adapter // disk runs ServeHTTP in a goroutine.
 }
 
-// Visit implements [httpsite.Site].
-func (b *bridgePages) Visit(v httpsite.Visit) httpsite.Visitor {
-	if _, ok := pageName(&url.URL{RawQuery: string(v.Request().Query)}); !ok {
-		return b.disk.VisitWithLayout(v, http1.LayoutDateLast)
+// Serve implements [httpsite.Handler].
+func (b *bridgePages) Serve(rc httpsite.RequestContext) httpsite.RequestHandler {
+	if _, ok := pageName(&url.URL{RawQuery: string(rc.Request().Query)}); !ok {
+		return b.disk.ServeWithLayout(rc, http1.LayoutDateLast)
 	}
-	return b.disk.VisitWithLayout(v, http1.LayoutCloseLast)
+	return b.disk.ServeWithLayout(rc, http1.LayoutCloseLast)
 }
 
 // pageName returns the NAME of `?.kr=NAME`, and whether it is a valid page name.

@@ -26,16 +26,16 @@ type compressions struct {
 	running sync.Mutex       // running serializes the jobs. Requests never take it.
 }
 
-// A compressingVisit is a request that can tell which content coding the server would apply to its response.
-type compressingVisit interface {
+// A compressingRequest is a request that can tell which content coding the server would apply to its response.
+type compressingRequest interface {
 	ReplyCoding(fields []http1.Field, length int64) compression.Coding
 }
 
 // compressedCopy returns the cached copy of f in the coding that the client would get, and the response header adjusted
 // to match. If there is no such copy, it returns nil and may schedule one.
-func (h *Handler) compressedCopy(v httpsite.Visit, f *file, head []http1.Field) (*kept, []http1.Field) {
+func (h *Handler) compressedCopy(rc httpsite.RequestContext, f *file, head []http1.Field) (*cacheEntry, []http1.Field) {
 	m := h.memory
-	server, ok := v.(compressingVisit)
+	server, ok := rc.(compressingRequest)
 	if !ok || !h.precompressed || f.size < compression.MinLength || f.size > maxSummed || !f.needsSum() || isStrong(f.tag) {
 		return nil, head
 	}
@@ -81,7 +81,7 @@ func (h *Handler) compress(f *file, coding compression.Coding, key string, pendi
 		return
 	}
 	began := time.Now()
-	m.keepCopy(key, compression.Whole(coding, content, func() {
+	m.cacheCopy(key, compression.Whole(coding, content, func() {
 		time.Sleep(min(time.Since(began), maxRest))
 		began = time.Now()
 	}))
@@ -90,11 +90,11 @@ func (h *Handler) compress(f *file, coding compression.Coding, key string, pendi
 // maxRest caps the sleep after each compressed piece, whose measured time may include preemption.
 const maxRest = 5 * time.Millisecond
 
-// keepCopy caches a compressed copy, replacing any entry with the same key.
-func (m *Memory) keepCopy(key string, content []byte) {
+// cacheCopy caches a compressed copy, replacing any entry with the same key.
+func (m *Memory) cacheCopy(key string, content []byte) {
 	m.keeps.Lock()
 	defer m.keeps.Unlock()
-	m.keep(&kept{file: &file{size: int64(len(content))}, path: key, content: content}, nil)
+	m.keep(&cacheEntry{file: &file{size: int64(len(content))}, path: key, content: content}, nil)
 }
 
-func (k *kept) isCopy() bool { return k.of == nil }
+func (k *cacheEntry) isCopy() bool { return k.handler == nil }

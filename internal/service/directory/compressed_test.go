@@ -109,16 +109,16 @@ func TestFileCountsUntilTheLastLoopHasSentIt(t *testing.T) {
 	h := newHandler(t, Options{Dir: tree(t, map[string]string{"a.txt": build(1, 3*maxWhole)})})
 	m, k := h.memory, keptFile(t, h, "/a.txt")
 	for loop := range 100 {
-		m.join(k, loop)
+		m.ref(k, loop)
 	}
 	m.drop(k)
 	for loop := range 100 {
-		if m.join(k, loop) || m.Used() != k.bytes() {
+		if m.ref(k, loop) || m.Used() != k.bytes() {
 			t.Fatalf("with %d users of a dropped file, %d bytes are counted, or another could join", 100-loop, m.Used())
 		}
-		m.leave(k, loop)
+		m.unref(k, loop)
 	}
-	if m.join(k, 0) || m.Used() != 0 {
+	if m.ref(k, 0) || m.Used() != 0 {
 		t.Errorf("without users, %d bytes are counted, or one could join", m.Used())
 	}
 }
@@ -146,11 +146,11 @@ func TestCompressedCopyFollowsTheHeadersOfItsRoute(t *testing.T) {
 		return &headers.Edit{Set: []http1.Field{{Name: []byte(name), Value: []byte(value)}}}
 	}
 	a := newApp(t, tree(t, map[string]string{"app.js": script}), 1<<20)
-	a.server = sitetest.Serve(t, &front.Route{Site: a.Handler, Compresses: true, SiteResponse: set("Vary", "Origin")})
+	a.server = sitetest.Serve(t, &front.Route{Handler: a.Handler, Compresses: true, HandlerResponse: set("Vary", "Origin")})
 	if got := a.awaitCopy(t, "/app.js", "gzip", script).Header["Vary"]; strings.Join(got, ",") != "Origin,Accept-Encoding" {
 		t.Errorf("Vary: %q", got)
 	}
-	a.server = sitetest.Serve(t, &front.Route{Site: a.Handler, Compresses: true, SiteResponse: set("Cache-Control", "no-transform")})
+	a.server = sitetest.Serve(t, &front.Route{Handler: a.Handler, Compresses: true, HandlerResponse: set("Cache-Control", "no-transform")})
 	if res, got := fetch(t, a.server, "GET", "/app.js", "Accept-Encoding: gzip"); got != script {
 		t.Errorf("with no-transform: %v", res.Header)
 	}

@@ -16,7 +16,7 @@ var buildDate = time.Date(2020, time.March, 1, 12, 0, 0, 0, time.UTC)
 // serveFilm returns a function that requests /film.mp4 in dir, and expects a status.
 func serveFilm(t *testing.T, dir string, exact bool) func(status int, lines ...string) http.Header {
 	h := newHandler(t, Options{Dir: dir, Memory: NewMemory(1 << 20), Ranges: true, ExactValidators: exact, Dates: new(Dates)})
-	server := sitetest.Serve(t, &front.Route{Site: h})
+	server := sitetest.Serve(t, &front.Route{Handler: h})
 	return func(status int, lines ...string) http.Header {
 		t.Helper()
 		res, _ := fetch(t, server, "GET", "/film.mp4", lines...)
@@ -52,7 +52,7 @@ func TestRollbackIsNoticedByItsOlderDate(t *testing.T) {
 
 func TestDateOfARebuiltFileValidatesNothing(t *testing.T) {
 	t.Parallel()
-	for _, size := range []int{5000, maxKept + 100} { // read by a loop, and by a goroutine
+	for _, size := range []int{5000, maxCachedSize + 100} { // read by a loop, and by a goroutine
 		dir := t.TempDir()
 		film := filepath.Join(dir, "film.mp4")
 		writeAt(t, film, build(1, size), buildDate)
@@ -83,7 +83,7 @@ func TestExactValidatorsResumeByTag(t *testing.T) {
 
 func TestFutureDateIsSentAsNow(t *testing.T) {
 	t.Parallel()
-	for _, size := range []int{5000, maxKept + 100} {
+	for _, size := range []int{5000, maxCachedSize + 100} {
 		dir := t.TempDir()
 		writeAt(t, filepath.Join(dir, "film.mp4"), build(1, size), time.Date(2200, time.January, 1, 0, 0, 0, 0, time.UTC))
 		get := serveFilm(t, dir, false)

@@ -29,12 +29,12 @@ func newApp(t *testing.T, dir string, memory int64) *app {
 	m := NewMemory(memory)
 	m.quiet = 20 * time.Millisecond // above a step of the clock for changes
 	a := &app{Handler: newHandler(t, Options{Dir: dir, Memory: m, Precompressed: true, Ranges: true, Welcome: "index.html", Fallback: "index.html"})}
-	a.server = sitetest.Serve(t, &front.Route{Site: a.Handler, Compresses: true})
+	a.server = sitetest.Serve(t, &front.Route{Handler: a.Handler, Compresses: true})
 	return a
 }
 
 // all yields what is in memory.
-func (a *app) all(yield func(*kept) bool) {
+func (a *app) all(yield func(*cacheEntry) bool) {
 	for i := range places {
 		if k := a.memory.sets[i/ways][i%ways].Load(); k != nil && !yield(k) {
 			return
@@ -90,7 +90,7 @@ func writeAt(t *testing.T, name, content string, mtime time.Time) {
 func TestCachedVariantIsNeverStale(t *testing.T) {
 	testkit.Slow(t)
 	t.Parallel()
-	sizes := map[string]int{"index.html": 2000, "app.js": 2 * maxWhole, "vendor.js": maxKept + 100}
+	sizes := map[string]int{"index.html": 2000, "app.js": 2 * maxWhole, "vendor.js": maxCachedSize + 100}
 	for _, how := range []string{"overwrite", "rename files", "rename directories", "swap a link"} {
 		t.Run(how, func(t *testing.T) {
 			t.Parallel()
@@ -140,7 +140,7 @@ func TestCachedVariantIsNeverStale(t *testing.T) {
 func TestFixedFileTimesHideNoChange(t *testing.T) {
 	t.Parallel()
 	for tool, mtime := range map[string]time.Time{"Nix": time.Unix(1, 0), "buildpacks": time.Unix(315532801, 0), "SOURCE_DATE_EPOCH": time.Unix(1.7e9, 0)} {
-		for name, size := range map[string]int{"index.html": 100, "model.bin": maxKept + 100} {
+		for name, size := range map[string]int{"index.html": 100, "model.bin": maxCachedSize + 100} {
 			one, two := t.TempDir(), t.TempDir()
 			writeAt(t, filepath.Join(one, name), build(1, size), mtime)
 			writeAt(t, filepath.Join(two, name), build(2, size), mtime)

@@ -15,7 +15,7 @@ import (
 //
 //	size            descriptor
 //	up to maxWhole  none: copying is as cheap
-//	up to maxKept   an in-memory file with a second copy of the content; TLS and snapshots use the first
+//	up to maxCachedSize   an in-memory file with a second copy of the content; TLS and snapshots use the first
 //	larger          the file itself, whose content stays in the page cache
 
 const (
@@ -51,7 +51,7 @@ func (m *Memory) hasDescriptors() bool { return m.descriptors.Load() < m.maxDesc
 
 // share gives k, the cache entry of a large file, a shared descriptor of opened, and reports whether one was available.
 // The caller must hold the cache's lock.
-func (m *Memory) share(k *kept, opened *os.File) bool {
+func (m *Memory) share(k *cacheEntry, opened *os.File) bool {
 	if !m.hasDescriptors() {
 		return false
 	}
@@ -64,7 +64,7 @@ func (m *Memory) share(k *kept, opened *os.File) bool {
 
 // addMemoryFile gives k an in-memory file for sendfile, if there is room. The caller must hold a reference to k. It
 // runs on an event loop, so it gives up rather than wait for the lock.
-func (m *Memory) addMemoryFile(k *kept) {
+func (m *Memory) addMemoryFile(k *cacheEntry) {
 	if !m.keeps.TryLock() {
 		return
 	}
@@ -79,7 +79,7 @@ func (m *Memory) addMemoryFile(k *kept) {
 
 // hold makes file the descriptor of k, and schedules the expiry of k. Without the expiry, a file that is no longer
 // requested would tie up a descriptor, and a deleted file its disk space.
-func (m *Memory) hold(k *kept, file io.Closer, bytes int64) {
+func (m *Memory) hold(k *cacheEntry, file io.Closer, bytes int64) {
 	m.descriptors.Add(1)
 	m.used.Add(bytes)
 	m.inFiles.Add(bytes)
@@ -87,9 +87,9 @@ func (m *Memory) hold(k *kept, file io.Closer, bytes int64) {
 }
 
 // expire evicts k from the cache. A compressed copy is costly to remake, so it loses only its descriptor.
-func (m *Memory) expire(k *kept) {
-	if k.isCopy() && !k.users.dropped.Load() {
-		m.keepCopy(k.path, k.content)
+func (m *Memory) expire(k *cacheEntry) {
+	if k.isCopy() && !k.refs.dropped.Load() {
+		m.cacheCopy(k.path, k.content)
 	}
 	m.drop(k)
 }
@@ -105,7 +105,7 @@ func (m *Memory) release(d *descriptor) {
 
 // memoryFile returns the descriptor of the in-memory file of k, or -1 if there is none. It stays open while the caller
 // holds a reference to k.
-func (k *kept) memoryFile() int {
+func (k *cacheEntry) memoryFile() int {
 	if d := k.descriptor.Load(); d != nil {
 		return int(d.file.(memfile.File))
 	}
@@ -113,4 +113,4 @@ func (k *kept) memoryFile() int {
 }
 
 // shared returns the descriptor of a large file.
-func (k *kept) shared() *download.Shared { return k.descriptor.Load().file.(*download.Shared) }
+func (k *cacheEntry) shared() *download.Shared { return k.descriptor.Load().file.(*download.Shared) }

@@ -42,7 +42,7 @@ func newFileSite(t *testing.T, count, size int, m *Memory, rate int64) *fileSite
 		files[fmt.Sprint(i)] = string(s.content)
 	}
 	s.base, m.quiet = tree(t, files), 0
-	route := &front.Route{Site: newHandler(t, Options{Dir: s.base, Memory: m, Ranges: true}), Rate: rate}
+	route := &front.Route{Handler: newHandler(t, Options{Dir: s.base, Memory: m, Ranges: true}), Rate: rate}
 	route.Options.Tune = func(fd int) error { return unix.SetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_SNDBUF, 64<<10) }
 	s.Server = sitetest.Serve(t, route)
 	return s
@@ -104,7 +104,7 @@ func TestPopularFileHasTheHeadOfItsFirstResponse(t *testing.T) {
 		"GET /0 HTTP/1.1\r\nHost: a\r\nConnection: close", "GET /0 HTTP/1.1\r\nHost: a\r\nConnection: close\r\nRange: bytes=7-",
 		"GET /0 HTTP/1.0\r\nIf-Modified-Since: " + mtimeText,
 	} {
-		s := newFileSite(t, 1, maxKept+1, NewMemory(1<<20), 0)
+		s := newFileSite(t, 1, maxCachedSize+1, NewMemory(1<<20), 0)
 		want := s.Raw(t, request+"\r\n\r\n")
 		s.makePopular(t, 0)
 		if got := s.Raw(t, request+"\r\n\r\n"); got != want {
@@ -131,7 +131,7 @@ func TestPopularFileThatShrinksArrivesWholeOrIsCut(t *testing.T) {
 		_, in := s.beginSlowly(t, getFirst)
 		r, size := testkit.Must(http.ReadResponse(in, nil)), len(s.content)-100
 		check(t, os.Truncate(filepath.Join(s.base, "0"), int64(size)))
-		if size < maxKept {
+		if size < maxCachedSize {
 			wantBody(t, r, s.content)
 		} else if got, err := io.ReadAll(r.Body); !errors.Is(err, io.ErrUnexpectedEOF) || !bytes.Equal(got, s.content[:size]) {
 			t.Errorf("%sgot %d bytes and %v", integrity.MarkRead(err), len(got), err)
@@ -176,7 +176,7 @@ func TestDescriptorsAreBounded(t *testing.T) {
 		"small files have none":  {maxWhole, 8 << 20, 9, 0},
 		"memory files by number": {100_000, 8 << 20, 3, 3},
 		"memory files by size":   {100_000, 1 << 20, 9, 2},
-		"shared files by number": {maxKept + 1, 1 << 20, 3, 3},
+		"shared files by number": {maxCachedSize + 1, 1 << 20, 3, 3},
 	} {
 		t.Run(name, func(t *testing.T) {
 			m := NewMemory(int64(tt.memory))

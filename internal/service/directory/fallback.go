@@ -95,7 +95,7 @@ func (h *Handler) isPage(name string, dest, accept []byte) bool {
 
 // cachedFallback returns the cached fallback page if the request would get it in case t does not exist, and otherwise
 // nil. t must not be hidden. codings is the suffix of the cache key that encodes Accept-Encoding.
-func (h *Handler) cachedFallback(t target, request []http1.Field, codings []byte) *kept {
+func (h *Handler) cachedFallback(t target, request []http1.Field, codings []byte) *cacheEntry {
 	if !h.HasFallback() || t.isWellKnown() {
 		return nil
 	}
@@ -107,7 +107,7 @@ func (h *Handler) cachedFallback(t target, request []http1.Field, codings []byte
 	return h.cached(append([]byte(fallbackKey), codings...))
 }
 
-func (k *kept) isFallback() bool { return strings.HasPrefix(k.path, fallbackKey) }
+func (k *cacheEntry) isFallback() bool { return strings.HasPrefix(k.path, fallbackKey) }
 
 // maxListed is the maximum number of names in a baseListing.
 const maxListed = 1 << 10
@@ -119,7 +119,7 @@ type baseListing struct {
 }
 
 // listBase stores a listing of the base directory in k, and adds the directory to the paths whose change invalidates k.
-func (h *Handler) listBase(k *kept) {
+func (h *Handler) listBase(k *cacheEntry) {
 	k.listedAt = time.Now()
 	dir, version, status := h.open(".")
 	if status != 0 {

@@ -14,7 +14,7 @@ import (
 func onLoop(t *testing.T, h *Handler, path string) (string, bool) {
 	t.Helper()
 	v := newVisit(t, "GET", path, nil)
-	if h.Visit(v) == nil {
+	if h.Serve(v) == nil {
 		return string(v.reply.Body), true
 	}
 	for v.over == "" {

@@ -65,10 +65,10 @@ var (
 	lastModified = []byte("Last-Modified")
 )
 
-// answer evaluates a request for f at the time now. It returns the status, the byte range to send, and head with the
+// evaluate evaluates a request for f at the time now. It returns the status, the byte range to send, and head with the
 // file's header fields appended in the order of [http1.InOrder]. For a status of 400 or above, the caller sends an
 // error page.
-func (h *Handler) answer(f *file, c conditions, get bool, now time.Time, head []http1.Field) (status int, part span, _ []http1.Field) {
+func (h *Handler) evaluate(f *file, c conditions, get bool, now time.Time, head []http1.Field) (status int, part span, _ []http1.Field) {
 	status, part = h.precondition(c, f), span{0, f.size}
 	if status == http.StatusPreconditionFailed {
 		return status, part, head
@@ -88,7 +88,7 @@ func (h *Handler) answer(f *file, c conditions, get bool, now time.Time, head []
 	if status == http.StatusNotModified {
 		part.length = 0
 	}
-	lasts := f.lasts(now)
+	lasts := f.cacheHeaders(now)
 	if lasts != nil {
 		head = append(head, http1.Field{Name: cacheControl, Value: lasts.control})
 	}
@@ -108,8 +108,8 @@ func (h *Handler) answer(f *file, c conditions, get bool, now time.Time, head []
 	return status, part, f.appendFields(head, status)
 }
 
-// lasts returns the Cache-Control and Expires values for f at the time now, or nil if f has no cache policy.
-func (f *file) lasts(now time.Time) *lifetime {
+// cacheHeaders returns the Cache-Control and Expires values for f at the time now, or nil if f has no cache policy.
+func (f *file) cacheHeaders(now time.Time) *lifetime {
 	if f.policy == nil {
 		return nil
 	}
@@ -140,8 +140,8 @@ func (h *Handler) serveVariant(w http.ResponseWriter, r *http.Request, original 
 	h.report(f.name, nil)
 	h.setSum(f, h.memory.checksum(f, opened))
 	h.noteDevice(f, opened)
-	h.keep(v.key, f, opened)
-	status, part, lines := h.answer(f, conditionsIn(r.Header), r.Method == http.MethodGet, h.now(), nil)
+	h.cacheFile(v.key, f, opened)
+	status, part, lines := h.evaluate(f, conditionsIn(r.Header), r.Method == http.MethodGet, h.now(), nil)
 	head := w.Header()
 	head["Content-Type"] = nil
 	for _, l := range lines {

@@ -137,7 +137,7 @@ type Handler struct {
 	mime       map[string]string
 	layout     http1.Layout
 	now        func() time.Time
-	disk       *httpadapter.Site // runs ServeHTTP
+	disk       *httpadapter.Adapter // runs ServeHTTP
 
 	precompressed   bool
 	revalidateHTML  bool

@@ -46,7 +46,7 @@ const (
 )
 
 // A set has the files whose paths have one hash.
-type set [ways]atomic.Pointer[kept]
+type set [ways]atomic.Pointer[cacheEntry]
 
 // budgetShare is the part of the process's memory budget that files may take.
 const budgetShare = 16
@@ -62,15 +62,15 @@ func (m *Memory) Used() int64 { return m.used.Load() }
 func (m *Memory) set(path []byte) *set { return &m.sets[maphash.Bytes(m.seed, path)%sets] }
 
 // find returns what h has kept for a path; nil for nothing.
-func (m *Memory) find(h *Handler, path []byte) *kept {
+func (m *Memory) find(h *Handler, path []byte) *cacheEntry {
 	if m == nil {
 		return nil
 	}
 	s := m.set(path)
 	for i := range s {
-		if k := s[i].Load(); k != nil && k.of == h && k.path == string(path) {
-			if !k.asked.Load() {
-				k.asked.Store(true)
+		if k := s[i].Load(); k != nil && k.handler == h && k.path == string(path) {
+			if !k.referenced.Load() {
+				k.referenced.Store(true)
 			}
 			return k
 		}
@@ -89,14 +89,14 @@ func (m *Memory) wants(h *Handler, path string) bool {
 func isLucky() bool { return rand.N(128) == 0 }
 
 // keep adds k in place of what there was for its path. opened is its file, which the caller keeps. The caller has the lock.
-func (m *Memory) keep(k *kept, opened *os.File) {
+func (m *Memory) keep(k *cacheEntry, opened *os.File) {
 	path := []byte(k.path)
-	if former := m.find(k.of, path); former != nil {
+	if former := m.find(k.handler, path); former != nil {
 		m.drop(former)
 	}
 	place := m.set(path).victim()
 	m.clear(place)
-	k.users.counts = make([]paddedCount, min(1+len(k.content)/bytesPerCount, maxCounts, runtime.GOMAXPROCS(0)))
+	k.refs.counts = make([]paddedCount, min(1+len(k.content)/bytesPerCount, maxCounts, runtime.GOMAXPROCS(0)))
 	if !m.makeRoom(k.bytes()) || k.content == nil && !m.share(k, opened) {
 		return
 	}
@@ -105,14 +105,14 @@ func (m *Memory) keep(k *kept, opened *os.File) {
 }
 
 // victim returns an empty place, or else that of a file that nobody has asked for lately.
-func (s *set) victim() *atomic.Pointer[kept] {
+func (s *set) victim() *atomic.Pointer[cacheEntry] {
 	for i := range s {
 		if s[i].Load() == nil {
 			return &s[i]
 		}
 	}
 	for i := range s {
-		if k := s[i].Load(); k == nil || !k.asked.Swap(false) {
+		if k := s[i].Load(); k == nil || !k.referenced.Swap(false) {
 			return &s[i]
 		}
 	}
@@ -138,14 +138,14 @@ func (m *Memory) makeRoom(bytes int64) bool {
 // sweep drops what nobody has asked for since the last time.
 func (m *Memory) sweep(s *set) {
 	for i := range s {
-		if k := s[i].Load(); k != nil && !k.asked.Swap(false) {
+		if k := s[i].Load(); k != nil && !k.referenced.Swap(false) {
 			m.clear(&s[i])
 		}
 	}
 }
 
 // drop forgets k.
-func (m *Memory) drop(k *kept) {
+func (m *Memory) drop(k *cacheEntry) {
 	s := m.set([]byte(k.path))
 	for i := range s {
 		if s[i].CompareAndSwap(k, nil) {
@@ -154,7 +154,7 @@ func (m *Memory) drop(k *kept) {
 	}
 }
 
-func (m *Memory) clear(place *atomic.Pointer[kept]) {
+func (m *Memory) clear(place *atomic.Pointer[cacheEntry]) {
 	if k := place.Swap(nil); k != nil {
 		m.retire(k)
 	}

@@ -32,7 +32,7 @@ func fetch(t *testing.T, s *sitetest.Server, method, path string, lines ...strin
 func serveCompressing(t *testing.T, base string) (*Handler, *sitetest.Server) {
 	t.Helper()
 	h := newHandler(t, Options{Dir: base, Precompressed: true, Ranges: true, MIME: scripts, Welcome: "app.js"})
-	return h, sitetest.Serve(t, &front.Route{Site: h, Compresses: true})
+	return h, sitetest.Serve(t, &front.Route{Handler: h, Compresses: true})
 }
 
 func TestPrecompressedFilesAreNegotiated(t *testing.T) {
@@ -96,7 +96,7 @@ func TestPrecompressedChangesShowAtOnce(t *testing.T) {
 
 func TestFilesOfEverySizeAreCompressed(t *testing.T) {
 	files := make(map[string]string)
-	for name, size := range map[string]int{"whole.js": 1000, "pieces.js": 3 * maxWhole, "download.js": 2 * maxKept} {
+	for name, size := range map[string]int{"whole.js": 1000, "pieces.js": 3 * maxWhole, "download.js": 2 * maxCachedSize} {
 		files[name] = strings.Repeat("f(x);\n", size/6)
 	}
 	_, s := serveCompressing(t, tree(t, files))

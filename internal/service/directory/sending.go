@@ -2,13 +2,13 @@ package directory
 
 import "github.com/kzfast/kzfast/internal/session/httpsite"
 
-// A sending is the request handler that streams a file from memory, in pieces as the client reads them.
-type sending struct {
-	httpsite.NoVisitor
-	k      *kept // k is the cache entry, or nil if content is a private copy.
+// A memorySender is the request handler that streams a file from memory, in pieces as the client reads them.
+type memorySender struct {
+	httpsite.NopRequestHandler
+	k      *cacheEntry // k is the cache entry, or nil if content is a private copy.
 	memory *Memory
 	loop   int
-	visit  httpsite.Visit
+	rc     httpsite.RequestContext
 	response
 
 	content      []byte // content is the whole file.
@@ -17,9 +17,9 @@ type sending struct {
 	offset, left int // These are the start and length of the unsent part of content.
 }
 
-// Content starts the response. The request has no body, so it is called once.
-func (s *sending) Content([]byte, bool) {
-	s.begin(s.visit)
+// Body starts the response. The request has no body, so it is called once.
+func (s *memorySender) Body([]byte, bool) {
+	s.begin(s.rc)
 	s.file = s.memoryFile()
 	s.hasFile = s.file >= 0
 	s.Drained()
@@ -27,9 +27,9 @@ func (s *sending) Content([]byte, bool) {
 
 // memoryFile returns the descriptor for sendfile, or -1 if creating one does not pay off yet or the connection cannot
 // use one.
-func (s *sending) memoryFile() int {
+func (s *memorySender) memoryFile() int {
 	k := s.k
-	if _, err := s.visit.SendFile(-1, 0, 0); err != nil || k == nil || s.left <= maxWhole {
+	if _, err := s.rc.SendFile(-1, 0, 0); err != nil || k == nil || s.left <= maxWhole {
 		return -1
 	}
 	if k.memoryFile() < 0 && k.copies.Load() < memoryFileUntil && k.copies.Add(1)%memoryFileAfter == 0 {
@@ -38,41 +38,41 @@ func (s *sending) memoryFile() int {
 	return k.memoryFile()
 }
 
-// Drained implements [httpsite.Visitor].
-func (s *sending) Drained() {
-	for !s.visit.Over() {
-		n := s.send(min(s.left, s.visit.Room()))
+// Drained implements [httpsite.RequestHandler].
+func (s *memorySender) Drained() {
+	for !s.rc.Congested() {
+		n := s.send(min(s.left, s.rc.Room()))
 		if n == 0 { // The server calls Drained or Left later.
 			return
 		}
 		s.offset, s.left = s.offset+n, s.left-n
 		if s.left == 0 {
-			s.Left()
-			s.visit.End()
+			s.Disconnected()
+			s.rc.End()
 			return
 		}
 	}
 }
 
 // send sends up to n bytes, and returns how many.
-func (s *sending) send(n int) int {
+func (s *memorySender) send(n int) int {
 	if s.hasFile {
-		if sent, err := s.visit.SendFile(s.file, int64(s.offset), n); err == nil {
+		if sent, err := s.rc.SendFile(s.file, int64(s.offset), n); err == nil {
 			return sent
 		}
 		s.hasFile = false
 	}
 	n = min(n, maxWhole)
-	s.visit.Write(s.content[s.offset:][:n])
+	s.rc.Write(s.content[s.offset:][:n])
 	return n
 }
 
 // OutlastsHalfClose reports true. A client that has really disconnected responds to the next write with a reset.
-func (s *sending) OutlastsHalfClose() bool { return true }
+func (s *memorySender) OutlastsHalfClose() bool { return true }
 
-// Left implements [httpsite.Visitor].
-func (s *sending) Left() {
+// Disconnected implements [httpsite.RequestHandler].
+func (s *memorySender) Disconnected() {
 	if s.k != nil {
-		s.memory.leave(s.k, s.loop)
+		s.memory.unref(s.k, s.loop)
 	}
 }

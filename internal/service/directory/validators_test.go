@@ -9,7 +9,7 @@ import (
 
 func TestDownloadWithoutADateResumesByItsTag(t *testing.T) {
 	t.Parallel()
-	for _, size := range []int{5000, maxKept + 100} {
+	for _, size := range []int{5000, maxCachedSize + 100} {
 		dir, nixTime := t.TempDir(), time.Unix(1, 0)
 		for _, name := range []string{"film.mp4", "app.js", "game.data", "game.data.br"} {
 			writeAt(t, filepath.Join(dir, name), build(1, size), nixTime)

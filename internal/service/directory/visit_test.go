@@ -24,12 +24,12 @@ import (
 
 // A visit is a request as an event loop has it, whose client reads when the test says so.
 type visit struct {
-	httpsite.Visit // for what no directory asks
-	loop           *looptest.Loop[session.Transport]
-	worker         *session.Worker
-	r              http1.Request
-	request        session.Request
-	reply          http1.Reply
+	httpsite.RequestContext // for what no directory asks
+	loop                    *looptest.Loop[session.Transport]
+	worker                  *session.Worker
+	r                       http1.Request
+	request                 session.Request
+	reply                   http1.Reply
 
 	status int
 	head   http.Header
@@ -61,7 +61,7 @@ func (v *visit) Request() *session.Request {
 func (v *visit) Worker() *session.Worker    { return v.worker }
 func (v *visit) RemoteAddr() netip.AddrPort { return netip.AddrPort{} }
 func (v *visit) Reply() *http1.Reply        { return &v.reply }
-func (v *visit) Over() bool                 { return v.body.Len() >= v.room }
+func (v *visit) Congested() bool            { return v.body.Len() >= v.room }
 func (v *visit) Write(p []byte)             { v.body.Write(p) }
 func (v *visit) End()                       { v.over = "answered" }
 func (v *visit) Cut()                       { v.over = "cut" }
@@ -73,7 +73,7 @@ func (v *visit) Respond(status int, _ []byte, lines []http1.Field, _ bool) {
 	}
 }
 
-func (v *visit) Answer() {
+func (v *visit) SendReply() {
 	r := &v.reply
 	v.Respond(r.Status, nil, r.Fields, false)
 	if r.Length != http1.LengthNone {
@@ -88,10 +88,10 @@ func (v *visit) goes(h *Handler) string {
 	if v.over != "" {
 		return v.over
 	}
-	if visitor := h.Visit(v); visitor == nil {
-		v.Answer()
+	if visitor := h.Serve(v); visitor == nil {
+		v.SendReply()
 	} else {
-		visitor.Content(nil, true)
+		visitor.Body(nil, true)
 	}
 	for v.over == "" {
 		(<-v.loop.Posted)()
@@ -99,9 +99,9 @@ func (v *visit) goes(h *Handler) string {
 	return v.over
 }
 
-func (v *visit) Room() int                             { return max(v.room-v.body.Len(), 0) * maxWhole }
-func (v *visit) SetVisitor(httpsite.Visitor)           {}
-func (v *visit) SendFile(int, int64, int) (int, error) { return 0, errors.ErrUnsupported }
+func (v *visit) Room() int                                 { return max(v.room-v.body.Len(), 0) * maxWhole }
+func (v *visit) SetRequestHandler(httpsite.RequestHandler) {}
+func (v *visit) SendFile(int, int64, int) (int, error)     { return 0, errors.ErrUnsupported }
 func (v *visit) Stream(length int64) {
 	v.Respond(v.reply.Status, nil, v.reply.Fields, false)
 	v.head.Set("Content-Length", fmt.Sprint(length))
@@ -136,7 +136,7 @@ func alike(t *testing.T, h *Handler, want *httptest.ResponseRecorder, method, pa
 }
 
 // A kept file is in memory when it has been asked for twice.
-func keptFile(t *testing.T, h *Handler, path string) *kept {
+func keptFile(t *testing.T, h *Handler, path string) *cacheEntry {
 	t.Helper()
 	for range 2 {
 		newVisit(t, "GET", path, nil).goes(h)
@@ -244,8 +244,8 @@ func TestSlowReaderOfKeptFile(t *testing.T) {
 	for _, leaves := range []bool{false, true} {
 		v := newVisit(t, "GET", "/a.txt", nil)
 		v.room = 1
-		s := h.Visit(v)
-		s.Content(nil, true)
+		s := h.Serve(v)
+		s.Body(nil, true)
 		if v.body.Len() != maxWhole || v.over != "" {
 			t.Fatalf("%d bytes wait for the client, want %d", v.body.Len(), maxWhole)
 		}
@@ -257,7 +257,7 @@ func TestSlowReaderOfKeptFile(t *testing.T) {
 			s.Drained()
 		}
 		if leaves {
-			s.Left()
+			s.Disconnected()
 		} else if v.body.String() != content {
 			t.Errorf(integrity.Marker+"got %d bytes, want %d", v.body.Len(), len(content))
 		}
@@ -295,7 +295,7 @@ func TestAllocationsOfKeptFile(t *testing.T) {
 	v.reply.Fields = make([]http1.Field, 0, 8)
 	if n := testing.AllocsPerRun(100, func() {
 		v.reply.Reset()
-		if h.Visit(v) != nil {
+		if h.Serve(v) != nil {
 			t.Fatal("not answered at once")
 		}
 	}); n > 1 { // the name of the file for the kernel

@@ -34,7 +34,7 @@ func (s *Service) Open(session.Channel, *session.Request) session.Receiver {
 }
 
 // Keep implements [session.Session].
-func (s *Service) Keep(session.Passage) (any, bool) { return nil, true }
+func (s *Service) Snapshot(session.Passage) (any, bool) { return nil, true }
 
 // Continue implements [session.Continuer].
 func (s *Service) Continue(ch session.Channel, kept any, _ session.Passage) session.Receiver {
@@ -58,7 +58,7 @@ func (s *Service) Adopt(_ session.Channel, old session.Receiver) session.Receive
 // Frame implements [session.Receiver].
 func (s *Service) Frame(ch session.Channel, f *wsproto.Frame) {
 	ch.SendFrame(f)
-	if ch.Over() {
+	if ch.Congested() {
 		ch.Pause()
 	}
 }

@@ -26,7 +26,7 @@ func (r *recorder) SendFrame(f *wsproto.Frame) {
 	}
 }
 func (r *recorder) SendShared(*session.Shared) {}
-func (r *recorder) Over() bool                 { return r.over }
+func (r *recorder) Congested() bool            { return r.over }
 func (r *recorder) SetHighWater(int)           {}
 func (r *recorder) Pause()                     { r.pauses++ }
 func (r *recorder) Resume()                    { r.pauses-- }

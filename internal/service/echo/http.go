@@ -7,9 +7,9 @@ import (
 	"github.com/kzfast/kzfast/internal/session/httpsite"
 )
 
-// Site responds to each HTTP request with the request's body, streamed as it arrives. The response headers keep
+// HTTPHandler responds to each HTTP request with the request's body, streamed as it arrives. The response headers keep
 // browsers from rendering it as a page.
-type Site struct{}
+type HTTPHandler struct{}
 
 // maxUnchunked is the longest body, in bytes, that is echoed with a Content-Length, as with net/http.
 const maxUnchunked = 2048
@@ -19,54 +19,54 @@ var responseFields = []http1.Field{
 	{Name: []byte("X-Content-Type-Options"), Value: []byte("nosniff")},
 }
 
-// Visit implements [httpsite.Site].
-func (Site) Visit(v httpsite.Visit) httpsite.Visitor {
-	r := v.Request().Head
+// Serve implements [httpsite.Handler].
+func (HTTPHandler) Serve(rc httpsite.RequestContext) httpsite.RequestHandler {
+	r := rc.Request().Head
 	if r.HasBody() {
-		return &bodyEcho{visit: v, body: http1.BodyOf(r), expect100: r.Expect100}
+		return &bodyEcho{req: rc, body: http1.BodyOf(r), expect100: r.Expect100}
 	}
-	if reply := beginResponse(v); string(v.Request().Method) == http.MethodHead {
+	if reply := beginResponse(rc); string(rc.Request().Method) == http.MethodHead {
 		reply.Length = http1.LengthNone
 	}
 	return nil
 }
 
-func beginResponse(v httpsite.Visit) *http1.Reply {
-	reply := v.Reply()
+func beginResponse(rc httpsite.RequestContext) *http1.Reply {
+	reply := rc.Reply()
 	reply.Status, reply.Fields, reply.Layout = http.StatusOK, append(reply.Fields, responseFields...), http1.LayoutDateLast
 	return reply
 }
 
-// A bodyEcho is the [httpsite.Visitor] that sends a request body back.
+// A bodyEcho is the [httpsite.RequestHandler] that sends a request body back.
 type bodyEcho struct {
-	httpsite.NoVisitor
-	visit      httpsite.Visit
+	httpsite.NopRequestHandler
+	req        httpsite.RequestContext
 	body       http1.Body
 	expect100  bool
 	responding bool
 }
 
-func (e *bodyEcho) Content(p []byte, whole bool) {
-	v := e.visit
+func (e *bodyEcho) Body(p []byte, whole bool) {
+	rc := e.req
 	if len(p) == 0 && !whole {
 		if e.expect100 {
-			v.Inform(http.StatusContinue, []byte("Continue"), nil)
+			rc.Inform(http.StatusContinue, []byte("Continue"), nil)
 		}
 		return
 	}
 	if !e.responding {
 		e.responding = true
-		beginResponse(v)
-		v.Duplex()
-		v.Stream(e.responseLength(p, whole))
+		beginResponse(rc)
+		rc.Duplex()
+		rc.Stream(e.responseLength(p, whole))
 	}
 	for data := range e.body.Decode(p) {
-		v.Write(data)
+		rc.Write(data)
 	}
 	if whole {
-		v.End()
-	} else if v.Over() {
-		v.Pause()
+		rc.End()
+	} else if rc.Congested() {
+		rc.Pause()
 	}
 }
 
@@ -83,5 +83,5 @@ func (e *bodyEcho) responseLength(p []byte, whole bool) (n int64) {
 	return n
 }
 
-func (e *bodyEcho) Drained() { e.visit.Resume() }
-func (e *bodyEcho) Left()    {}
+func (e *bodyEcho) Drained()      { e.req.Resume() }
+func (e *bodyEcho) Disconnected() {}

@@ -15,7 +15,7 @@ type repeater struct {
 }
 
 // Keep implements [session.Session].
-func (r *repeater) Keep(session.Passage) (any, bool) { return r.message.Keep(), true }
+func (r *repeater) Snapshot(session.Passage) (any, bool) { return r.message.Keep(), true }
 
 // Frame implements [session.Receiver].
 func (r *repeater) Frame(ch session.Channel, f *wsproto.Frame) {
@@ -28,7 +28,7 @@ func (r *repeater) Frame(ch session.Channel, f *wsproto.Frame) {
 		ch.SendFrame(&m)
 	}
 	r.message.Release()
-	if ch.Over() {
+	if ch.Congested() {
 		ch.Pause()
 	}
 }

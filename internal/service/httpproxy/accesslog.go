@@ -12,7 +12,7 @@ func (c *connection) logAttempt(err error) {
 	if c.redirect != nil && len(c.redirect.addrs) > 0 {
 		u.Addr = c.redirect.addrs[0]
 	}
-	c.w.LogBackend(c.v, u)
+	c.w.LogBackend(c.requester, u)
 }
 
 // logFailure records in the access log why the request gets no complete response.
@@ -22,6 +22,6 @@ func (c *connection) logFailure(err error) {
 	case c.connected:
 		c.logAttempt(err)
 	default:
-		c.w.LogBackend(c.v, upstream.Unserved(err))
+		c.w.LogBackend(c.requester, upstream.Unserved(err))
 	}
 }

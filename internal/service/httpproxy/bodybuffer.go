@@ -81,15 +81,15 @@ func (b *bodyBuffer) free() {
 	}
 }
 
-// A KeptBuffer is the snapshot of a buffered body.
-type KeptBuffer struct {
+// A BufferSnapshot is the snapshot of a buffered body.
+type BufferSnapshot struct {
 	State   BufferState
 	Framing http1.KeptBody
 	Bytes   []byte
 }
 
-func (b *bodyBuffer) keep() *KeptBuffer {
-	k := &KeptBuffer{State: b.BufferState, Framing: b.framing.Keep()}
+func (b *bodyBuffer) snapshot() *BufferSnapshot {
+	k := &BufferSnapshot{State: b.BufferState, Framing: b.framing.Keep()}
 	var parts [][]byte
 	for _, piece := range b.pieces {
 		parts = append(parts, piece.B)
@@ -98,7 +98,7 @@ func (b *bodyBuffer) keep() *KeptBuffer {
 	return k
 }
 
-func (k *KeptBuffer) restore(usage *BufferUsage) *bodyBuffer {
+func (k *BufferSnapshot) restore(usage *BufferUsage) *bodyBuffer {
 	b := &bodyBuffer{BufferState: k.State, usage: usage, framing: k.Framing.Body()}
 	b.push(k.Bytes)
 	return b

@@ -24,7 +24,7 @@ func TestBodyBufferDecodesChunksCutAnywhere(t *testing.T) {
 			for _, part := range []string{c.sent[:cut], c.sent[cut:]} {
 				b.push([]byte(part))
 				b.measure([]byte(part))
-				b = b.keep().restore(new(BufferUsage))
+				b = b.snapshot().restore(new(BufferUsage))
 			}
 			if b.Length != int64(len(c.content)) || b.HasTrailers != c.hasTrailers || b.usage.Load() != int64(len(c.sent)) {
 				t.Fatalf("%.40q cut at %d: %+v, usage %d", c.sent, cut, b.BufferState, b.usage.Load())

@@ -20,14 +20,14 @@ import (
 // shouldBuffer reports whether to buffer the body of r before selecting a backend. gRPC calls and upgrades are not
 // buffered, because they may wait for a response before their body ends. Neither is NTLM, which needs a dedicated
 // backend connection.
-func (s *site) shouldBuffer(v httpsite.Visit, r *http1.Request) bool {
+func (s *acceptHandler) shouldBuffer(rc httpsite.RequestContext, r *http1.Request) bool {
 	h := s.h
 	switch {
 	case !r.HasBody(), r.ContentLength > h.o.BufferBytes:
 	case h.backends[0].isGRPC, isGRPC(r), offeredProtocols(r) != "":
-	case v.Attached() != nil, r.LogsInConnection("Authorization", "Proxy-Authorization"):
+	case rc.Attached() != nil, r.HasConnectionAuth("Authorization", "Proxy-Authorization"):
 	default:
-		return h.hasBufferRoom(v.Worker(), max(r.ContentLength, 1))
+		return h.hasBufferRoom(rc.Worker(), max(r.ContentLength, 1))
 	}
 	return false
 }
@@ -45,25 +45,25 @@ func (h *Handler) hasBufferRoom(w *session.Worker, n int64) bool {
 }
 
 // beginBuffering starts serving a request whose body is buffered before a backend is selected.
-func (s *site) beginBuffering(v httpsite.Visit, r *http1.Request) httpsite.Visitor {
-	h, w := s.h, v.Worker()
-	c := &connection{h: h, pool: h.poolOf(w), w: w, backend: &h.backends[0], lease: s.newLease(v, false)}
-	c.begin(s, v, v, r)
+func (s *acceptHandler) beginBuffering(rc httpsite.RequestContext, r *http1.Request) httpsite.RequestHandler {
+	h, w := s.h, rc.Worker()
+	c := &connection{h: h, pool: h.poolOf(w), w: w, backend: &h.backends[0], lease: s.newLease(rc, false)}
+	c.begin(s, rc, rc, r)
 	if r.Expect100 { // collect sends the 100 Continue itself.
 		r.DeleteHeader("Expect")
 	}
 	w.Out = s.appendRequest(w.Out[:0], c, r)
 	c.early = buffers.Clone(w.Out)
 	c.buffer = &bodyBuffer{BufferState: BufferState{Collecting: true}, usage: h.o.BufferUsage, framing: http1.BodyOf(r)}
-	return visitor{c}
+	return requestHandler{c}
 }
 
-// collect buffers the next bytes of the request body. Once the body is complete or exceeds a limit, it selects a
+// bufferBody buffers the next bytes of the request body. Once the body is complete or exceeds a limit, it selects a
 // backend.
-func (c *connection) collect(p []byte, whole bool) {
+func (c *connection) bufferBody(p []byte, whole bool) {
 	if c.req.expectsContinue {
 		if c.req.expectsContinue, c.req.continueSent = false, true; len(p) == 0 {
-			c.visit.Inform(100, []byte("Continue"), nil)
+			c.rc.Inform(100, []byte("Continue"), nil)
 		}
 	}
 	b := c.buffer
@@ -78,7 +78,7 @@ func (c *connection) collect(p []byte, whole bool) {
 	case b.Length <= c.h.o.BufferBytes && c.h.hasBufferRoom(c.w, 0):
 		return
 	default:
-		c.visit.Pause()
+		c.rc.Pause()
 	}
 	b.Collecting = false
 	c.w.Loop.Post(c.restart)
@@ -103,18 +103,18 @@ func (c *connection) replaceChunksByLength() {
 // drainBuffer sends the buffered request body until the backend's send queue is full. Drained calls it again.
 func (c *connection) drainBuffer() {
 	b := c.buffer
-	for len(b.pieces) > 1 && !c.t.Over() {
+	for len(b.pieces) > 1 && !c.t.Congested() {
 		piece := b.pop()
-		c.sendContent(piece.B, false)
+		c.sendBody(piece.B, false)
 		buffers.Put(piece)
 	}
-	if c.armTimeout(); c.t.Over() {
+	if c.armTimeout(); c.t.Congested() {
 		return
 	}
 	last := b.pop()
 	defer buffers.Put(last)
 	c.buffer = nil
-	c.visit.Resume()
+	c.rc.Resume()
 	c.send(last.B, b.Complete) // After this call, c may already carry another request.
 }
 

@@ -64,7 +64,7 @@ func TestRequestGoesToTheNextBackEnd(t *testing.T) {
 		if got, want := bodyOf(t, r), "two POST /two/x "+host+" hello"; got != want {
 			t.Errorf("answered: %q, want %q", got, want)
 		}
-		if f := h.Pool().Backends()[0].Figures(); f.Up || f.Connects[outage.Refused] != 1 {
+		if f := h.Pool().Backends()[0].Summary(); f.Up || f.Connects[outage.Refused] != 1 {
 			t.Errorf("the back end that is off: %+v", f)
 		}
 	}
@@ -133,7 +133,7 @@ func TestLeastConnectionsCountsRequests(t *testing.T) {
 	leave <- true
 	all.Wait()
 	for i, b := range h.Pool().Backends() {
-		if n := b.Figures().Connects[outage.OK]; n != 2 {
+		if n := b.Summary().Connects[outage.OK]; n != 2 {
 			t.Errorf("back end %d: %d connections", i, n)
 		}
 	}
@@ -165,7 +165,7 @@ func TestRequestWaitsItsTurn(t *testing.T) {
 		})
 	}
 	clients.Wait()
-	if n := h.Pool().Backends()[0].Figures().Connects[outage.OK]; most > 2 || all != crowd || n > 2 {
+	if n := h.Pool().Backends()[0].Summary().Connects[outage.OK]; most > 2 || all != crowd || n > 2 {
 		t.Errorf("%d requests, %d at once, on %d connections", all, most, n)
 	}
 }

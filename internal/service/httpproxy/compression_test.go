@@ -96,7 +96,7 @@ func TestServerThatDropsACompressedDownloadIsBlamed(t *testing.T) {
 	}), Options{})
 	h.on(func() { h.route.Compresses = true })
 	raw(t, addr, "GET /a/ HTTP/1.1\r\nHost: a\r\nAccept-Encoding: gzip\r\n\r\n")
-	if f := h.Pool().Backends()[0].Figures(); f.Error == "" {
+	if f := h.Pool().Backends()[0].Summary(); f.Error == "" {
 		t.Errorf("%+v", f)
 	}
 }

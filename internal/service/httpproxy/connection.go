@@ -20,7 +20,7 @@ import (
 // next request replaces the embedded exchange, and a retry replaces the embedded socket.
 type connection struct {
 	h       *Handler
-	pool    *pool
+	pool    *idlePool
 	w       *session.Worker
 	backend *backend
 	lease   upstream.Lease // lease counts the socket and the request in flight towards the backend's load.
@@ -36,7 +36,7 @@ type socket struct {
 	expires     int64             // expires is when Options.MaxAge ends, in monotonic nanoseconds, or 0 for never.
 	idleTimeout time.Duration     // idleTimeout is how long the socket may stay in the idle pool.
 	entry       *poolEntry        // entry is nil until the socket first enters the idle pool.
-	login       *login            // login is nil unless NTLM or Negotiate has tied the socket to one client.
+	private     *privateConn      // private is nil unless NTLM or Negotiate has tied the socket to one client.
 	trust       any               // trust is the result of Options.Trust at the time of the dial.
 	client      netip.Addr        // client is the client address sent through a reverse tunnel. It is zero for other backends.
 	mark        reuse.Mark        // mark is taken at the dial, to detect a later panic of the loop; see isIntact.
@@ -48,9 +48,9 @@ type socket struct {
 
 // An exchange is the state of one request and its response.
 type exchange struct {
-	v           httpsite.Requester // v is the request in flight, or nil while the connection is idle.
-	visit       httpsite.Visit     // This is v for a client's request, and nil for a subrequest, which has no body or backpressure.
-	site        *site
+	requester   httpsite.Requester      // requester is the request in flight, or nil while the connection is idle.
+	rc          httpsite.RequestContext // This is v for a client's request, and nil for a subrequest, which has no body or backpressure.
+	handler     *acceptHandler
 	host        []byte // host is the authority in the client's request.
 	public      []byte // public is the client's host if it was forwarded to the backend, and otherwise empty.
 	req         requestInfo
@@ -84,8 +84,8 @@ const (
 )
 
 // begin resets the per-request state of c for the request r.
-func (c *connection) begin(s *site, v httpsite.Requester, visit httpsite.Visit, r *http1.Request) {
-	c.exchange = exchange{v: v, visit: visit, site: s, host: append(c.host[:0], r.Authority...), public: c.public[:0], requestHead: c.requestHead[:0]}
+func (c *connection) begin(s *acceptHandler, v httpsite.Requester, rc httpsite.RequestContext, r *http1.Request) {
+	c.exchange = exchange{requester: v, rc: rc, handler: s, host: append(c.host[:0], r.Authority...), public: c.public[:0], requestHead: c.requestHead[:0]}
 	if r.Chunked {
 		c.trailers = &trailers{s: s, owners: session.OwnersOf(v), body: http1.BodyOf(r)}
 	}
@@ -93,7 +93,7 @@ func (c *connection) begin(s *site, v httpsite.Requester, visit httpsite.Visit, 
 
 // sendBuffered sends the buffered part of the request to the backend.
 func (c *connection) sendBuffered() {
-	if c.visit != nil && c.visit.CheckReset() {
+	if c.rc != nil && c.rc.CheckReset() {
 		return
 	}
 	c.writeRequest(c.early.B)
@@ -111,15 +111,15 @@ func (c *connection) sendBuffered() {
 }
 
 func (x *exchange) resumeClient() {
-	if x.visit != nil {
-		x.visit.Resume()
+	if x.rc != nil {
+		x.rc.Resume()
 	}
 }
 
 // armTimeout sets the timeout for the backend's response, or for its reading of the request body. No timeout applies
 // here while the proxy waits for the client to send.
 func (c *connection) armTimeout() {
-	c.stalled = c.connected && !c.requestSent && c.t.Over()
+	c.stalled = c.connected && !c.requestSent && c.t.Congested()
 	switch {
 	case c.responding || !c.connected:
 	case c.req.expectsContinue && !c.requestSent:
@@ -134,7 +134,7 @@ func (c *connection) armTimeout() {
 // Data implements [session.Handler].
 func (c *connection) Data(in []byte) {
 	switch {
-	case c.v == nil: // An idle connection received data, such as a 408 before the backend closes.
+	case c.requester == nil: // An idle connection received data, such as a 408 before the backend closes.
 		c.close()
 	case c.responding:
 		c.forwardBody(in)
@@ -170,7 +170,7 @@ func (c *connection) readHeads(in []byte) {
 			c.forwardResponse(r, in)
 			return
 		}
-		if c.visit != nil {
+		if c.rc != nil {
 			c.forwardInterim(r)
 		}
 	}
@@ -185,7 +185,7 @@ func (c *connection) forwardInterim(r *http1.Response) {
 		c.req.expectsContinue, c.req.continueSent = false, true
 		c.armTimeout()
 	}
-	c.visit.Inform(r.Status, r.Reason, c.site.responseFields(c, r))
+	c.rc.Inform(r.Status, r.Reason, c.handler.responseFields(c, r))
 }
 
 // forwardResponse forwards the final response head r to the client, and then the body bytes in that followed it.
@@ -198,11 +198,11 @@ func (c *connection) forwardResponse(r *http1.Response, in []byte) {
 		return
 	}
 	c.logAttempt(nil)
-	c.lease.Endpoint().Answered(r.Status, c.waited())
+	c.lease.Endpoint().RecordResponse(r.Status, c.waited())
 	if c.lease.Responded(r.Status); c.retryElsewhere(r.Status) {
 		return
 	}
-	c.h.o.Outcomes.Respond(httpsite.OriginOf(c.v), r.Status)
+	c.h.o.Outcomes.Respond(httpsite.OriginOf(c.requester), r.Status)
 	c.t.SetTimeout(0)
 	c.responding, c.body = true, r.Body()
 	if c.req.head {
@@ -216,14 +216,14 @@ func (c *connection) forwardResponse(r *http1.Response, in []byte) {
 	c.idleTimeout, c.announced = c.h.idleTimeoutOf(r)
 	// The rest of the request body is not forwarded after an error or a redirect, or if the client still waits for 100
 	// Continue. A gRPC call ends with its response.
-	if c.duplex = c.visit != nil && r.Status < 300 && !c.req.expectsContinue && !c.backend.isGRPC; c.duplex {
-		c.visit.Duplex()
+	if c.duplex = c.rc != nil && r.Status < 300 && !c.req.expectsContinue && !c.backend.isGRPC; c.duplex {
+		c.rc.Duplex()
 	}
-	fields := c.site.responseFields(c, r)
+	fields := c.handler.responseFields(c, r)
 	if r.Status == 206 && c.retryWithoutRange(fields) {
 		return
 	}
-	c.v.Respond(r.Status, r.Reason, fields, c.isUnframed())
+	c.requester.Respond(r.Status, r.Reason, fields, c.isUnframed())
 	c.forwardBody(in)
 }
 
@@ -240,11 +240,11 @@ func (c *connection) forwardBody(in []byte) {
 			return
 		}
 		if n += m; c.dechunk && len(data) > 0 {
-			c.v.Write(data)
+			c.requester.Write(data)
 		}
 	}
 	if !c.dechunk && n > 0 {
-		c.v.Write(in[:n])
+		c.requester.Write(in[:n])
 	}
 	if !c.body.Done() {
 		c.pauseIfClientSlow()
@@ -262,14 +262,14 @@ func (c *connection) endResponse() {
 		return
 	}
 	if c.responseDone = true; c.isUnframed() {
-		c.visit.CloseWrite()
+		c.rc.CloseWrite()
 	}
 }
 
 // pauseIfClientSlow stops reading from the backend while the client's send queue is full.
 func (c *connection) pauseIfClientSlow() {
-	if c.visit != nil && c.visit.Over() {
-		c.throttled = c.throttled || !c.visit.IsWaitingForCompressor()
+	if c.rc != nil && c.rc.Congested() {
+		c.throttled = c.throttled || !c.rc.IsWaitingForCompressor()
 		c.t.Pause()
 	}
 }
@@ -277,16 +277,16 @@ func (c *connection) pauseIfClientSlow() {
 // finishRequest detaches and returns the request, whose response is complete. It keeps the connection for reuse if
 // possible, and otherwise closes it.
 func (c *connection) finishRequest() httpsite.Requester {
-	v := c.v
-	c.v, c.visit, c.reused = nil, nil, true
+	v := c.requester
+	c.requester, c.rc, c.reused = nil, nil, true
 	isReusable := c.endRequest() && c.isIntact()
 	c.lease.Idle()
 	switch {
 	case !isReusable || c.lease.Endpoint().Drained():
 		c.close()
-	case c.login != nil && c.login.hasClient:
+	case c.private != nil && c.private.hasClient:
 		c.t.SetTimeout(0)
-	case c.login != nil, c.inherited:
+	case c.private != nil, c.inherited:
 		c.close()
 	default:
 		c.since = c.w.Loop.Now()
@@ -300,7 +300,7 @@ func (c *connection) isIntact() bool { return c.w.Reuse.Allows(c.mark) }
 
 // close closes the backend connection gracefully. The caller must finish any request in flight.
 func (c *connection) close() {
-	c.v, c.visit = nil, nil
+	c.requester, c.rc = nil, nil
 	c.closeSocket(session.Transport.Close)
 }
 
@@ -329,7 +329,7 @@ func (c *connection) release() {
 // again.
 func (c *connection) Drained() {
 	switch {
-	case c.v == nil:
+	case c.requester == nil:
 	case c.buffer == nil:
 		c.armTimeout()
 		c.resumeClient()
@@ -341,14 +341,14 @@ func (c *connection) Drained() {
 // Timeout implements [session.Handler].
 func (c *connection) Timeout() {
 	switch {
-	case c.v == nil:
+	case c.requester == nil:
 		c.onIdleTimeout()
 	case c.req.expectsContinue:
 		c.req.expectsContinue, c.req.continueSent = false, true
-		c.visit.Inform(100, []byte("Continue"), nil)
+		c.rc.Inform(100, []byte("Continue"), nil)
 		c.armTimeout()
-	case c.connected && c.visit == nil: // A subrequest has timed out, so the gateway itself abandons the request.
-		c.lease.Endpoint().Unanswered(os.ErrDeadlineExceeded)
+	case c.connected && c.rc == nil: // A subrequest has timed out, so the gateway itself abandons the request.
+		c.lease.Endpoint().RecordNoResponse(os.ErrDeadlineExceeded)
 		c.abandon()
 		c.abort(os.ErrDeadlineExceeded)
 	default:

@@ -58,7 +58,7 @@ func (c *connection) BeginWait() (time.Time, bool) {
 		c.beginDial()
 	}
 	if c.req.expectsContinue { // Pausing suspends the body timeout, since the client may not send its body yet.
-		c.visit.Pause()
+		c.rc.Pause()
 	}
 	return c.req.queued.Add(cmp.Or(max(c.h.o.ResponseTimeout, 0), noTimeout)), true
 }
@@ -77,8 +77,8 @@ func (c *connection) Dial() {
 		c.lease.AcquireAt(c.h.upstreams.Lookup(c.backend.upstream.URI, netip.AddrPort{}))
 		to = session.DialInfo{Addr: c.redirect.addrs[0], Path: c.redirect.path}
 		to.Pacing = c.h.upstreams.Observe(c.backend.upstream.URI, to.Addr)
-	} else if to = c.lease.DialInfo(c.backend.Path); c.backend.Reversed && c.v != nil {
-		to.Client = c.v.RemoteAddr()
+	} else if to = c.lease.DialInfo(c.backend.Path); c.backend.Reversed && c.requester != nil {
+		to.Client = c.requester.RemoteAddr()
 		c.client = to.Client.Addr()
 	}
 	to.Timeout = c.h.o.ConnectTimeout
@@ -88,8 +88,8 @@ func (c *connection) Dial() {
 
 // beginDial records that the client has started waiting for a backend connection. One wait spans all attempts.
 func (c *connection) beginDial() {
-	if c.dial == 0 && c.visit != nil {
-		c.dial = c.h.o.Outcomes.BeginDial(httpsite.OriginOf(c.v))
+	if c.dial == 0 && c.rc != nil {
+		c.dial = c.h.o.Outcomes.BeginDial(httpsite.OriginOf(c.requester))
 	}
 }
 
@@ -123,10 +123,10 @@ func (c *connection) OnUnserved(err error) {
 
 // reuseIdle sends the request on an idle connection to the leased endpoint, and reports false if there is none.
 func (c *connection) reuseIdle() bool {
-	if c.v.IsRetry() || c.req.refusals+c.req.resends > 0 || !c.lease.Admission().MayReuse() {
+	if c.requester.IsRetry() || c.req.refusals+c.req.resends > 0 || !c.lease.Admission().MayReuse() {
 		return false
 	}
-	idle := c.h.idle(c.pool, c.lease.Endpoint(), c.isCall(), c.v, c.req.noRetry)
+	idle := c.h.idle(c.pool, c.lease.Endpoint(), c.isCall(), c.requester, c.req.noRetry)
 	if idle == nil {
 		return false
 	}
@@ -162,7 +162,7 @@ func (c *connection) Acknowledged() {
 func (c *connection) onDialError(err error) {
 	c.t.SetHandler(session.Ignore{})
 	c.socket = socket{}
-	if c.visit == nil { // This is a subrequest to an authentication server.
+	if c.rc == nil { // This is a subrequest to an authentication server.
 		err = outage.WithoutPinningAdvice(err)
 	}
 	c.attempt().Fail(upstream.Unreachable, err)
@@ -218,13 +218,13 @@ func appendHead(dst []byte, r *http1.Request, target, host string, hidden func(n
 // CanRetry tells the engine whether it may drop the connection to an unresponsive backend, because the connection is
 // idle or its request can be retried.
 func (c *connection) CanRetry() bool {
-	return c.v == nil || !c.req.noRetry && !c.responding && c.mayResend()
+	return c.requester == nil || !c.req.noRetry && !c.responding && c.mayResend()
 }
 
 // mayResend reports whether a request that got no response may be sent again. The server counts such retries, while c
 // counts the retries for a status, so one request never gets both kinds.
 func (c *connection) mayResend() bool {
-	return c.req.resends == 0 && c.h.upstreams.MayResend(c.v.IsRetry())
+	return c.req.resends == 0 && c.h.upstreams.MayResend(c.requester.IsRetry())
 }
 
 // maxResends limits how often a request is retried because of a response status.
@@ -232,8 +232,8 @@ const maxResends = 2
 
 // retryElsewhere retries the request at another endpoint if status is configured for that, and reports whether it did.
 func (c *connection) retryElsewhere(status int) bool {
-	canRepeat := len(c.requestHead) > 0 && !c.req.noRetry && c.login == nil && c.redirect == nil && !c.isHTTP2()
-	if !canRepeat || c.v.IsRetry() || c.req.resends == maxResends || !c.h.upstreams.MayResend(c.req.resends > 0) || !c.lease.RetryElsewhere(status) {
+	canRepeat := len(c.requestHead) > 0 && !c.req.noRetry && c.private == nil && c.redirect == nil && !c.isHTTP2()
+	if !canRepeat || c.requester.IsRetry() || c.req.resends == maxResends || !c.h.upstreams.MayResend(c.req.resends > 0) || !c.lease.RetryElsewhere(status) {
 		return false
 	}
 	c.req.resends++
@@ -259,7 +259,7 @@ func (c *connection) retry() bool {
 		defer func() { p.avoid = nil }() // The defer also clears it after a panic.
 	}
 	c.lease.Release()
-	retried := c.v.Retry()
+	retried := c.requester.Retry()
 	if retried && !c.reused {
 		c.lease.Endpoint().Dropped()
 	}

@@ -28,7 +28,7 @@ func TestBackEndFigures(t *testing.T) {
 				get(t, addr, "/a/")
 			}
 			b := h.Pool().Backends()[0]
-			f := b.Figures()
+			f := b.Summary()
 			tries, open := uint64(2), int64(0)
 			if tt.want == outage.OK {
 				tries, open = 1, 1 // the second request uses the first one's connection
@@ -42,9 +42,9 @@ func TestBackEndFigures(t *testing.T) {
 				t.Errorf("figures %+v", f)
 			}
 			h.Stop()
-			for end := time.Now().Add(20 * time.Second); b.Figures().Connections != 0; time.Sleep(time.Millisecond) {
+			for end := time.Now().Add(20 * time.Second); b.Summary().Connections != 0; time.Sleep(time.Millisecond) {
 				if time.Now().After(end) {
-					t.Fatalf("still connected: %+v", b.Figures())
+					t.Fatalf("still connected: %+v", b.Summary())
 				}
 			}
 		})
@@ -72,7 +72,7 @@ func TestConnectionsAreUsedAgain(t *testing.T) {
 		}
 		all.Wait()
 	}
-	if n := h.Pool().Backends()[0].Figures().Connects[outage.OK]; n != crowd {
+	if n := h.Pool().Backends()[0].Summary().Connects[outage.OK]; n != crowd {
 		t.Errorf("%d connections for %d rounds of %d requests", n, rounds, crowd)
 	}
 }
@@ -102,7 +102,7 @@ func TestAddressThatFailsIsPassedOver(t *testing.T) {
 			t.Error(r.Status)
 		}
 	}
-	if n := h.Pool().Backends()[0].Figures().Connects; n[outage.Refused] != 1 || n[outage.OK] != 3 {
+	if n := h.Pool().Backends()[0].Summary().Connects; n[outage.Refused] != 1 || n[outage.OK] != 3 {
 		t.Errorf("connects %v, want 3 that succeeded and 1 refused", n)
 	}
 }

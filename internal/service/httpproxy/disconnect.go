@@ -21,7 +21,7 @@ func (c *connection) ReadsToEnd() {}
 func (c *connection) EOF() {
 	c.keepAlive = false
 	switch {
-	case c.v == nil:
+	case c.requester == nil:
 		c.close()
 	case c.responseDone, c.responding && c.body.Endless():
 		c.endResponse()
@@ -40,7 +40,7 @@ func (c *connection) Closed(err error) {
 func (c *connection) onDisconnect(err error) {
 	c.keepAlive = false
 	switch {
-	case c.v == nil:
+	case c.requester == nil:
 		c.close()
 	case c.responseDone:
 		c.finishRequest().End()
@@ -72,9 +72,9 @@ func (c *connection) fail(err error) {
 	switch e := c.lease.Endpoint(); {
 	case c.isRejectedGRPC(err):
 	case e != nil:
-		e.Unanswered(err)
+		e.RecordNoResponse(err)
 	default: // No endpoint is leased while a redirect is being resolved.
-		c.backend.upstream.Unanswered(err)
+		c.backend.upstream.RecordNoResponse(err)
 	}
 	c.abort(err)
 }
@@ -96,21 +96,21 @@ func truncationError(err error) error {
 // abort closes the backend connection. The client gets an error response, or is cut off if its response has begun.
 func (c *connection) abort(err error) {
 	c.logFailure(err)
-	v, visit, isGRPC := c.v, c.visit, c.isRejectedGRPC(err)
+	v, rc, isGRPC := c.requester, c.rc, c.isRejectedGRPC(err)
 	if c.stalled {
-		visitor{c}.Left() // Reset the connection, since a graceful close would wait for the backend to read.
+		requestHandler{c}.Disconnected() // Reset the connection, since a graceful close would wait for the backend to read.
 	} else {
 		c.close()
 	}
 	switch {
-	case c.responding, visit == nil:
+	case c.responding, rc == nil:
 		session.BackendEnded(v, truncationError(err))
 		v.Cut()
 		return
 	case isGRPC:
-		c.h.rejectGRPC(visit.Reply(), c.backend)
+		c.h.rejectGRPC(rc.Reply(), c.backend)
 	default:
-		c.h.fail(visit, err)
+		c.h.fail(rc, err)
 	}
-	visit.Answer()
+	rc.SendReply()
 }

@@ -13,7 +13,7 @@ func (h *Handler) CloseIdle() {
 }
 
 // Lease implements [upstream.Leaseholder].
-func (c visitor) Lease() *upstream.Lease { return &c.lease }
+func (c requestHandler) Lease() *upstream.Lease { return &c.lease }
 
 // Lease implements [upstream.Leaseholder].
 func (t *upgradeClaim) Lease() *upstream.Lease { return &t.lease }

@@ -14,7 +14,7 @@ import (
 
 // A drainingVisit drains the backend once its request has a lease, as an operator may on another goroutine.
 type drainingVisit struct {
-	httpsite.Visit
+	httpsite.RequestContext
 	endpoint *upstream.Endpoint
 }
 
@@ -22,16 +22,16 @@ func (v drainingVisit) Request() *session.Request {
 	if v.endpoint.Leases() > 0 {
 		v.endpoint.Backend.SetDrained(true)
 	}
-	return v.Visit.Request()
+	return v.RequestContext.Request()
 }
 
 // A drainingSite has a backend whose listen queue overflows.
 type drainingSite struct {
-	httpsite.Site
+	httpsite.Handler
 	pool *upstream.Pool
 }
 
-func (s drainingSite) Visit(v httpsite.Visit) httpsite.Visitor {
+func (s drainingSite) Serve(v httpsite.RequestContext) httpsite.RequestHandler {
 	endpoint := s.pool.Endpoints()[0]
 	dial := func() pacing.Ticket {
 		l := s.pool.NewLease(upstream.Request{})
@@ -44,7 +44,7 @@ func (s drainingSite) Visit(v httpsite.Visit) httpsite.Visitor {
 	for range 1000 { // these are never acknowledged, and so fill the window
 		dial()
 	}
-	return s.Site.Visit(drainingVisit{v, endpoint})
+	return s.Handler.Serve(drainingVisit{v, endpoint})
 }
 
 // A request that finds the backend's window full asks for a lease again. If that fails, it is refused during Site.Visit.
@@ -52,13 +52,13 @@ func TestDrainWhileTheWindowIsFull(t *testing.T) {
 	echo := startBackend(t, func(w http.ResponseWriter, r *http.Request) { _, _ = io.Copy(w, r.Body) })
 	r, addr := serve(t, echo, Options{})
 	overflowing, _ := serve(t, echo, Options{})
-	healthy := r.route.Site
-	r.on(func() { r.route.Site = drainingSite{overflowing.route.Site, overflowing.Pool()} })
+	healthy := r.route.Handler
+	r.on(func() { r.route.Handler = drainingSite{overflowing.route.Handler, overflowing.Pool()} })
 	if resp := get(t, addr, "/a/"); resp.StatusCode != http.StatusServiceUnavailable {
 		t.Fatalf("got %s, want 503", resp.Status)
 	}
 
-	r.on(func() { r.route.Site = healthy })
+	r.on(func() { r.route.Handler = healthy })
 	c, in := dial(t, addr)
 	_, _ = io.WriteString(c, "POST /a/ HTTP/1.1\r\nHost: g\r\nContent-Length: 4\r\n\r\nbody")
 	resp, err := http.ReadResponse(in, nil)

@@ -28,7 +28,7 @@ func TestUploadToHungServerTimesOutAndFreesItsSlot(t *testing.T) {
 	r, err := http.ReadResponse(in, nil)
 	check(t, err)
 	defer r.Body.Close()
-	if leases, conns := h.Pool().Endpoints()[0].Leases(), h.Pool().Backends()[0].Figures().Connections; r.StatusCode != 504 || leases != 0 || conns != 0 {
+	if leases, conns := h.Pool().Endpoints()[0].Leases(), h.Pool().Backends()[0].Summary().Connections; r.StatusCode != 504 || leases != 0 || conns != 0 {
 		t.Errorf("%s; %d leases and %d connections are left", r.Status, leases, conns)
 	}
 }
@@ -64,7 +64,7 @@ func TestSlowUploadDoesNotTimeOut(t *testing.T) {
 func TestServerThatDropsAStalledUploadIsNotBlamed(t *testing.T) {
 	h, addr := serve(t, rawBackend(t, func(_ net.Conn, r *bufio.Reader) { readHead(r) }), Options{})
 	got := raw(t, addr, "POST /a/ HTTP/1.1\r\nHost: g\r\nContent-Length: 5\r\n\r\n")
-	if f := h.Pool().Backends()[0].Figures(); !strings.HasPrefix(got, "HTTP/1.1 502") || !f.Up {
+	if f := h.Pool().Backends()[0].Summary(); !strings.HasPrefix(got, "HTTP/1.1 502") || !f.Up {
 		t.Errorf("%.12q, %+v", got, f)
 	}
 }
@@ -118,7 +118,7 @@ func TestServerThatDropsASlowDownloadIsNotBlamed(t *testing.T) {
 	io.WriteString(c, "GET /a/ HTTP/1.1\r\nHost: g\r\n\r\n")
 	next(t, gaveUp)
 	io.Copy(io.Discard, r)
-	if f := h.Pool().Backends()[0].Figures(); !f.Up {
+	if f := h.Pool().Backends()[0].Summary(); !f.Up {
 		t.Errorf("%+v", f)
 	}
 }
@@ -130,7 +130,7 @@ func TestRepeatedWebSocketKeyBlamesNoServer(t *testing.T) {
 	}), Options{})
 	c, r := dial(t, addr)
 	io.WriteString(c, strings.Replace(upgrade, testKey, testKey+"\r\nSec-WebSocket-Key: AAAAAAAAAAAAAAAAAAAAAA==", 1))
-	if head, f := readHead(r), h.Pool().Backends()[0].Figures(); !strings.HasPrefix(head, "HTTP/1.1 502") || !f.Up {
+	if head, f := readHead(r), h.Pool().Backends()[0].Summary(); !strings.HasPrefix(head, "HTTP/1.1 502") || !f.Up {
 		t.Errorf("%.12q, %+v", head, f)
 	}
 }

@@ -9,7 +9,7 @@ import (
 )
 
 // forwards reports whether the option use-forwarded lets the client's header with this name pass unchanged.
-func (s *site) forwards(name []byte) bool {
+func (s *acceptHandler) forwards(name []byte) bool {
 	switch s.h.o.Forwarded {
 	case mode.Exclude:
 		return !headers.ResemblesForwarding(name)
@@ -21,13 +21,13 @@ func (s *site) forwards(name []byte) bool {
 
 // checksHosts reports whether the forwarded hosts in r must be among those of the service. Otherwise the gateway takes no part
 // in forwarding headers: they are from a proxy that it has not been told of, and pass unchanged as use-forwarded promises.
-func (s *site) checksHosts(r *http1.Request) bool {
+func (s *acceptHandler) checksHosts(r *http1.Request) bool {
 	o := &s.h.o
 	return !o.Hosts.Any && (o.Forwarded == mode.Inject || o.BehindProxies || s.relayed(r))
 }
 
 // receivedFields returns the header fields of r, without any forwarded hosts that the service does not allow.
-func (s *site) receivedFields(r *session.Request) []http1.Field {
+func (s *acceptHandler) receivedFields(r *session.Request) []http1.Field {
 	fields := r.Head.Headers()
 	if !s.checksHosts(r.Head) {
 		return fields
@@ -39,5 +39,5 @@ func (s *site) receivedFields(r *session.Request) []http1.Field {
 
 // isFromTrustedProxy reports whether the client's address was taken from a forwarding header.
 func isFromTrustedProxy(client session.Transport) bool {
-	return client != nil && client.Peer().NamedBy == transport.Header
+	return client != nil && client.Peer().Source == transport.Header
 }

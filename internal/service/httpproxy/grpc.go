@@ -19,7 +19,7 @@ func isGRPC(r *http1.Request) bool {
 // with the status UNIMPLEMENTED, whose message gRPC clients show.
 func (h *Handler) rejectGRPC(r *http1.Reply, b *backend) {
 	if h.logs.First("grpc", time.Now()) {
-		h.o.Logger.Warn("gRPC is not supported", "backend", b.upstream.Figures().URI, "remedy", grpcMessage)
+		h.o.Logger.Warn("gRPC is not supported", "backend", b.upstream.Summary().URI, "remedy", grpcMessage)
 	}
 	r.Status = http.StatusOK
 	r.Add([]byte("Content-Type"), []byte("application/grpc"))

@@ -104,8 +104,8 @@ type Options struct {
 
 	// Redirects is how many redirects the proxy follows for one request; with 0, the client gets them all. Elsewhere
 	// resolves the URL to which the server at from has redirected, and calls then with the result on the loop of w.
-	Redirects int
-	Elsewhere func(w *session.Worker, from netip.AddrPort, to *url.URL, then func(addrs []netip.AddrPort, path session.Path, err error))
+	Redirects       int
+	ResolveRedirect func(w *session.Worker, from netip.AddrPort, to *url.URL, then func(addrs []netip.AddrPort, path session.Path, err error))
 
 	// CompatErrors responds with 504 to every backend failure (http.proxy.errors=compat). Otherwise a timeout gets 504,
 	// a lack of local resources such as ports or file descriptors 503, and other failures 502.
@@ -152,10 +152,10 @@ type Handler struct {
 	via        string
 	injected   *headers.Forwarding // injected has the headers that use-forwarded inject adds, minus those that Options.Request overrides.
 	special    headers.NameFilter  // special matches the request headers that need processing; see specialNames.
-	pools      []*pool             // pools is indexed by event loop; see poolOf.
+	pools      []*idlePool         // pools is indexed by event loop; see poolOf.
 	idleBudget *idle.Budget        // idleBudget enforces Options.KeepAliveConnections. It is nil if that is 0.
 	backends   []backend           // backends is indexed like Options.Targets.
-	sites      []*site             // There is one for each accept URI.
+	accepts    []*acceptHandler    // There is one for each accept URI.
 	upstreams  *upstream.Pool
 	logs       throttle.Throttle
 }
@@ -169,7 +169,7 @@ func New(o Options) *Handler {
 	h := &Handler{o: o, via: cmp.Or(o.Name, "kzfast") + "-" + uuid(), special: specialNames(&o)}
 	h.injected = headers.InjectedBy(o.OmitsForwarded).Without(o.Request)
 	h.addBackends(&o)
-	h.pools, h.idleBudget = make([]*pool, max(o.Loops, 1)), newServiceBudget(&h.o)
+	h.pools, h.idleBudget = make([]*idlePool, max(o.Loops, 1)), newServiceBudget(&h.o)
 	return h
 }
 

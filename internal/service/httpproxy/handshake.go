@@ -17,7 +17,7 @@ import (
 // RequestFields returns the header fields to forward for the WebSocket handshake r, with use-forwarded applied and Via
 // added. The fields may alias r.
 func (h *Handler) RequestFields(r *session.Request) (fields []http1.Field) {
-	s := h.siteOf(r)
+	s := h.acceptHandlerOf(r)
 	received, relayed, listed := s.receivedFields(r), s.relayed(r.Head), http1.ConnectionOptions(r.Fields)
 	for _, f := range received {
 		isFromMember := headers.Alike(f.Name, h.o.Relayed) || relayed && http1.EqualFold(f.Name, headers.ForwardedFor)
@@ -44,7 +44,7 @@ func (h *Handler) RequestFields(r *session.Request) (fields []http1.Field) {
 func describeClient(fields []http1.Field, r *session.Request) []http1.Field {
 	addr := r.Client.RemoteAddr().Addr()
 	privatePeers := headers.Edit{KeepPrivate: true}
-	mayBeProxied := isFromTrustedProxy(r.Client) || privatePeers.Keeps(headers.Source{Addr: addr, Received: r.Fields})
+	mayBeProxied := isFromTrustedProxy(r.Client) || privatePeers.TrustsSender(headers.Source{Addr: addr, Received: r.Fields})
 	fields = slices.DeleteFunc(fields, func(f http1.Field) bool {
 		isLookalike := headers.ResemblesForwarding(f.Name) && !headers.IsForwarding(f.Name)
 		return isLookalike || http1.EqualFold(f.Name, headers.ForwardedFor) || !mayBeProxied && headers.InHandshake.Replaces(f.Name)
@@ -61,8 +61,8 @@ func describeClient(fields []http1.Field, r *session.Request) []http1.Field {
 // sticky session to the leased endpoint. The function runs on the loop of w, and its result is valid until the loop
 // handles another response.
 func (h *Handler) ResponseRewriter(w *session.Worker, r *session.Request) func(*upstream.Lease, *http1.Response) []http1.Field {
-	s := h.siteOf(r)
-	c := &connection{h: h, pool: h.poolOf(w), w: w, exchange: exchange{site: s, host: bytes.Clone(r.Head.Authority)}}
+	s := h.acceptHandlerOf(r)
+	c := &connection{h: h, pool: h.poolOf(w), w: w, exchange: exchange{handler: s, host: bytes.Clone(r.Head.Authority)}}
 	c.req.hints = s.hintsOf(r, r.Head)
 	if h.o.PublicHost || h.o.Forwarded == mode.Inject {
 		c.public = bytes.Clone(r.Host)
@@ -77,11 +77,11 @@ func (h *Handler) ResponseRewriter(w *session.Worker, r *session.Request) func(*
 	}
 }
 
-// siteOf returns the handler of the accept URI that has the accept path of r, preferring one with the same host and
+// acceptHandlerOf returns the handler of the accept URI that has the accept path of r, preferring one with the same host and
 // port.
-func (h *Handler) siteOf(r *session.Request) *site {
-	best, requested := h.sites[0], authority(session.Proto(r.Secure), string(r.Head.Authority))
-	for _, s := range h.sites {
+func (h *Handler) acceptHandlerOf(r *session.Request) *acceptHandler {
+	best, requested := h.accepts[0], authority(session.Proto(r.Secure), string(r.Head.Authority))
+	for _, s := range h.accepts {
 		switch a := &s.accept; {
 		case a.root != r.Accept:
 		case a.authority == requested:

@@ -24,7 +24,7 @@ func (c addressedClient) RemoteAddr() netip.AddrPort {
 
 func (c addressedClient) Peer() (p transport.Peer) {
 	if c.isProxied {
-		p.NamedBy = transport.Header
+		p.Source = transport.Header
 	}
 	return p
 }

@@ -18,7 +18,7 @@ func (h *Handler) appendAdded(dst []byte, login headers.Login) []byte {
 // appendSource appends the header lines that carry the client's IP address and the stripped path prefix.
 func (c *connection) appendSource(dst []byte, received []http1.Field) []byte {
 	edit := c.h.o.Request
-	source := headers.Source{Addr: c.v.RemoteAddr().Addr(), Prefix: c.backend.strippedPrefix(&c.site.accept), Received: received}
+	source := headers.Source{Addr: c.requester.RemoteAddr().Addr(), Prefix: c.backend.strippedPrefix(&c.handler.accept), Received: received}
 	if edit.KeepsPrefix(source) {
 		c.public = c.public[:0] // Redirects to the public host use the paths of the proxy in front, so do not map them.
 	}
@@ -28,9 +28,9 @@ func (c *connection) appendSource(dst []byte, received []http1.Field) []byte {
 // replacePrefixHeader corrects the prefix header in head after the request r was retargeted away from the backend from.
 // A received prefix that kz:forwarded.keep lets through is left alone.
 func (c *connection) replacePrefixHeader(head []byte, r *http1.Request, from *backend) []byte {
-	name, prefix := c.backend.prefixHeader, c.backend.strippedPrefix(&c.site.accept)
+	name, prefix := c.backend.prefixHeader, c.backend.strippedPrefix(&c.handler.accept)
 	written, _ := r.Header(name)
-	if name == "" || string(written) == prefix || string(written) != from.strippedPrefix(&c.site.accept) {
+	if name == "" || string(written) == prefix || string(written) != from.strippedPrefix(&c.handler.accept) {
 		return head
 	}
 	head = bytes.Replace(head, appendField([]byte("\r\n"), name, written), []byte("\r\n"), 1)
@@ -42,7 +42,7 @@ func (c *connection) replacePrefixHeader(head []byte, r *http1.Request, from *ba
 
 // protocolsWithoutToken returns the subprotocols to offer to the backend, and whether the client's list also held a
 // login token.
-func (s *site) protocolsWithoutToken(r *http1.Request) (protocols []byte, hasToken bool) {
+func (s *acceptHandler) protocolsWithoutToken(r *http1.Request) (protocols []byte, hasToken bool) {
 	if s.h.o.TokenMarker == "" {
 		return nil, false
 	}

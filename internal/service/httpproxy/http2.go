@@ -63,16 +63,16 @@ func (e resetError) Error() string {
 
 // StreamReset implements [h2client.Handler]. A reset concerns one call, and says nothing about the backend's health.
 func (c *connection) StreamReset(code http2.Code) {
-	err, h, visit, responding := resetError(code), c.h, c.visit, c.responding
+	err, h, rc, responding := resetError(code), c.h, c.rc, c.responding
 	c.logFailure(err)
 	v := c.finishRequest()
-	if client, ok := v.(interface{ ResetStream(code uint32) bool }); ok && client.ResetStream(uint32(code)) || responding || visit == nil {
+	if client, ok := v.(interface{ ResetStream(code uint32) bool }); ok && client.ResetStream(uint32(code)) || responding || rc == nil {
 		session.BackendEnded(v, err)
 		v.Cut()
 		return
 	}
-	h.fail(visit, err)
-	visit.Answer()
+	h.fail(rc, err)
+	rc.SendReply()
 }
 
 // Refused implements [h2client.Handler]. If the call cannot be sent again, its client is told that it may retry.
@@ -108,7 +108,7 @@ func (c *connection) resend(request []byte, refusal error) {
 // and does not count against the backend's health.
 func (c *connection) warnOfPings() {
 	if c.h.logs.First("pings", c.w.Loop.Now()) {
-		c.h.o.Logger.Warn("backend ended a call with too_many_pings", "backend", c.backend.upstream.Figures().URI,
+		c.h.o.Logger.Warn("backend ended a call with too_many_pings", "backend", c.backend.upstream.Summary().URI,
 			"remedy", "raise kz:grpc.ping.interval, or permit more keepalive pings in the server")
 	}
 }

@@ -48,7 +48,7 @@ func serveGRPC(t *testing.T, o Options, backends ...string) *grpcRig {
 	r.on(func() { r.route.GRPC = true })
 	port, streams := new(front.Port), h2server.NewWorker(r.worker.Loop)
 	port.Routes.Store(&front.Routes{Router: only{r.route}})
-	options := &h2server.Options{Head: 64 << 10, Idle: time.Minute, Open: func(s *h2server.Stream) session.Handler { return r.worker.Open(s, port) }}
+	options := &h2server.Options{MaxHeadBytes: 64 << 10, IdleTimeout: time.Minute, Open: func(s *h2server.Stream) session.Handler { return r.worker.Open(s, port) }}
 	l, err := r.engine().Listen(netip.MustParseAddrPort("127.0.0.1:0"), engine.ListenOptions{Open: func(c *engine.Conn) engine.Handler { return streams.Open(c, options) }})
 	check(t, err)
 	client := &http.Transport{Protocols: cleartextHTTP2(), DisableCompression: true, HTTP2: &http.HTTP2Config{MaxReceiveBufferPerStream: 64 << 10}}

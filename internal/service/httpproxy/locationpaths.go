@@ -19,7 +19,7 @@ import (
 // kz:location.paths chooses a column, or leaves the choice to the hints of each request.
 
 // LocationHints are the facts about a request that help to rewrite an ambiguous Location in its response. They are part
-// of a [KeptRequest].
+// of a [RequestSnapshot].
 type LocationHints struct {
 	Proxied  bool   // The request came through a proxy, which may serve other paths of the public host.
 	Prefixed bool   // A proxy in front has stripped a path prefix.
@@ -29,10 +29,10 @@ type LocationHints struct {
 
 // hintsOf returns the hints for rewriting the Location in the response to r. It skips the work unless the request is
 // for the accept path itself, or the service maps paths.
-func (s *site) hintsOf(req *session.Request, r *http1.Request) (hints LocationHints) {
-	hints.Root = len(req.Below) == 0
+func (s *acceptHandler) hintsOf(req *session.Request, r *http1.Request) (hints LocationHints) {
+	hints.Root = len(req.Subpath) == 0
 	if hints.Root || s.accept.isMapped {
-		hints.Twin = twinDigest(req.Below, r.RawQuery)
+		hints.Twin = twinDigest(req.Subpath, r.RawQuery)
 	}
 	if s.accept.isMapped {
 		hints.Proxied, hints.Prefixed = s.cameThroughProxy(req.Client, r), r.Count("X-Forwarded-Prefix") > 0
@@ -42,7 +42,7 @@ func (s *site) hintsOf(req *session.Request, r *http1.Request) (hints LocationHi
 
 // cameThroughProxy reports whether r shows signs of an HTTP proxy. That proxy need not be trusted: a client that forges
 // them changes only its own redirect.
-func (s *site) cameThroughProxy(client session.Transport, r *http1.Request) bool {
+func (s *acceptHandler) cameThroughProxy(client session.Transport, r *http1.Request) bool {
 	relayed := s.relayed(r)
 	switch {
 	case relayed && s.h.o.BehindProxies: // The relaying member has replaced the proxy's headers.
@@ -62,13 +62,13 @@ func (s *site) cameThroughProxy(client session.Transport, r *http1.Request) bool
 // mapped. namesPublicHost says that the Location names the public host rather than the backend. A redirect that only
 // adds or removes the request's trailing slash is always mapped.
 func (rw *rewriter) isBackendPath(path string, namesPublicHost bool, a *accept, hints LocationHints) bool {
-	below, isBelow := strings.CutPrefix(path, rw.base)
+	subpath, isBelow := strings.CutPrefix(path, rw.base)
 	switch {
 	case rw.locationPaths != mode.AutoPaths:
 		return rw.locationPaths == mode.BackendPaths
 	case a.root != a.path || rw.root != rw.base: // Every release that accepts paths without a trailing slash maps them.
 		return true
-	case isBelow && hints.isTwin(below):
+	case isBelow && hints.isTwin(subpath):
 		return true
 	}
 	// A connect path other than / identifies the backend's paths, unless it restores what a proxy has stripped.

@@ -5,8 +5,8 @@ import "github.com/kzfast/kzfast/internal/httpproto/http1"
 // NTLM and Negotiate authenticate a connection rather than a request (RFC 4559 §6). A backend socket that has carried
 // such a request is private: it is never pooled, serves only that client's connection, and is closed with it.
 
-// A login ties a backend socket to one client connection, as the [httpsite.Companion] of that connection.
-type login struct {
+// A privateConn ties a backend socket to one client connection, as the [httpsite.Companion] of that connection.
+type privateConn struct {
 	c         *connection
 	hasClient bool
 }
@@ -14,24 +14,24 @@ type login struct {
 // writeRequest sends p, which begins with a request head, and makes the socket private if the request uses NTLM or
 // Negotiate. Every request head must be sent through it.
 func (c *connection) writeRequest(p []byte) {
-	if c.login == nil && http1.HeadLogsInConnection(p) {
+	if c.private == nil && http1.HeadHasConnectionAuth(p) {
 		c.makePrivate()
 	}
 	c.t.Write(p)
 }
 
 func (c *connection) makePrivate() {
-	c.login = &login{c: c}
-	c.v.Attach(c.login)
-	c.login.hasClient = c.v.Attached() == c.login // The stream of a disconnected client has no connection to attach to.
+	c.private = &privateConn{c: c}
+	c.requester.Attach(c.private)
+	c.private.hasClient = c.requester.Attached() == c.private // The stream of a disconnected client has no connection to attach to.
 }
 
 // isIdle reports whether the private socket is still open and has no request in flight. It is false after a redial,
 // which replaces the socket.
-func (l *login) isIdle() bool { return l.c.login == l && l.c.connected && l.c.v == nil }
+func (l *privateConn) isIdle() bool { return l.c.private == l && l.c.connected && l.c.requester == nil }
 
 // take returns the private connection for the client's next request, or nil if it is busy or closed.
-func (l *login) take() *connection {
+func (l *privateConn) take() *connection {
 	if !l.c.isIntact() {
 		l.Close()
 	}
@@ -42,7 +42,7 @@ func (l *login) take() *connection {
 }
 
 // Close implements [httpsite.Companion]. A response that is under way may outlast the client's connection.
-func (l *login) Close() {
+func (l *privateConn) Close() {
 	l.hasClient = false
 	if l.isIdle() {
 		l.c.close()

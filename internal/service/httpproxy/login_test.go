@@ -58,7 +58,7 @@ func TestLoginOfAConnectionIsItsClientsAlone(t *testing.T) {
 				}
 			}
 			ann.Close()
-			wait(t, func() bool { return h.Pool().Backends()[0].Figures().Connections == 1 })
+			wait(t, func() bool { return h.Pool().Backends()[0].Summary().Connections == 1 })
 			for range 3 {
 				c, r := dial(t, addr)
 				if got := ask(c, r, ""); got != "hello " {
@@ -75,7 +75,7 @@ func TestLoginOfARequest(t *testing.T) {
 	for range 5 {
 		get(t, addr, "/a/", "Authorization: Basic am9l")
 	}
-	if n := h.Pool().Backends()[0].Figures().Connections; n != 1 {
+	if n := h.Pool().Backends()[0].Summary().Connections; n != 1 {
 		t.Errorf("%d connections", n)
 	}
 }
@@ -116,5 +116,5 @@ func TestLoginThatOutlastsItsClientEndsWithItsResponse(t *testing.T) {
 	c.Close()
 	wait(t, func() bool { return stats.Absent.Load() == 1 })
 	close(release)
-	wait(t, func() bool { return h.Pool().Backends()[0].Figures().Connections == 0 })
+	wait(t, func() bool { return h.Pool().Backends()[0].Summary().Connections == 0 })
 }

@@ -14,8 +14,8 @@ import (
 // Activate makes h the current handler after a reload, in place of the previous one with the same [upstream.State].
 func (h *Handler) Activate() { h.upstreams.Activate() }
 
-// IsWaiting implements [httpsite.Visitor].
-func (c visitor) IsWaiting() bool { return !c.connected }
+// IsWaiting implements [httpsite.RequestHandler].
+func (c requestHandler) IsWaiting() bool { return !c.connected }
 
 // followLease moves an unsent request to the handler whose pool selected its backend, which is a newer handler if a
 // reload happened meanwhile. It rewrites the request's headers by that handler's rules.
@@ -27,7 +27,7 @@ func (c *connection) followLease() error {
 	if to.o.Outcomes != from.o.Outcomes {
 		c.endDial()
 	}
-	c.h, c.pool, c.site = to, to.poolOf(c.w), &site{to, c.site.accept}
+	c.h, c.pool, c.handler = to, to.poolOf(c.w), &acceptHandler{to, c.handler.accept}
 	return c.rewriteHead(func(r *http1.Request) []byte {
 		host := c.backend.Connect.Host
 		switch {
@@ -45,7 +45,7 @@ func (c *connection) followLease() error {
 // An upgradeClaim counts an upgraded connection towards its backend's load. It replaces the request handler, so that
 // the request's state, and after a reload the old [Handler], can be freed.
 type upgradeClaim struct {
-	httpsite.NoVisitor
+	httpsite.NopRequestHandler
 	lease upstream.Lease
 }
 
@@ -72,10 +72,10 @@ func (t *upgradeClaim) Placement() session.Placement {
 	return session.Placement{Backend: t.lease.URI(), HashKey: r.Key, Pin: r.Pin, RelayedTo: t.lease.RelayedTo()}
 }
 
-// Abandoned implements [httpsite.Visitor].
+// Abandoned implements [httpsite.RequestHandler].
 func (t *upgradeClaim) Abandoned(c session.Session) { t.lease.Admission().RecordFirstReplyWait(c) }
 
-// Outcomes implements [httpsite.Visitor].
+// Outcomes implements [httpsite.RequestHandler].
 func (t *upgradeClaim) Outcomes() *outcomes.Recorder { return t.lease.Owner().(*Handler).o.Outcomes }
 
-func (t *upgradeClaim) Left() { t.lease.Release() }
+func (t *upgradeClaim) Disconnected() { t.lease.Release() }

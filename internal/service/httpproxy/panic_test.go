@@ -15,11 +15,11 @@ import (
 
 // A faultySite panics once, at a named step of the request for /a/victim.
 type faultySite struct {
-	httpsite.Site
+	httpsite.Handler
 	step        string
 	hasPanicked bool
-	before      map[httpsite.Visit]bool // the visits from before the panic
-	reused      int                     // of these, afterwards
+	before      map[httpsite.RequestContext]bool // the visits from before the panic
+	reused      int                              // of these, afterwards
 }
 
 func (s *faultySite) reach(step string) {
@@ -29,45 +29,45 @@ func (s *faultySite) reach(step string) {
 	}
 }
 
-func (s *faultySite) Visit(v httpsite.Visit) httpsite.Visitor {
+func (s *faultySite) Serve(v httpsite.RequestContext) httpsite.RequestHandler {
 	if !s.hasPanicked {
 		s.before[v] = true
 	} else if s.before[v] {
 		s.reused++
 	}
 	if string(v.Request().Path) != "/a/victim" {
-		return s.Site.Visit(v)
+		return s.Handler.Serve(v)
 	}
 	s.reach("before Visit")
-	visitor := s.Site.Visit(faultyVisit{v, s})
+	visitor := s.Handler.Serve(faultyVisit{v, s})
 	s.reach("after Visit")
 	return faultyVisitor{visitor, s}
 }
 
 type faultyVisitor struct {
-	httpsite.Visitor
+	httpsite.RequestHandler
 	site *faultySite
 }
 
-func (v faultyVisitor) Content(p []byte, whole bool) {
+func (v faultyVisitor) Body(p []byte, whole bool) {
 	v.site.reach("before Content")
-	v.Visitor.Content(p, whole)
+	v.RequestHandler.Body(p, whole)
 	v.site.reach("after Content")
 }
 
 type faultyVisit struct {
-	httpsite.Visit
+	httpsite.RequestContext
 	site *faultySite
 }
 
 func (v faultyVisit) Respond(status int, reason []byte, fields []http1.Field, isUnframed bool) {
 	v.site.reach("before Respond")
-	v.Visit.Respond(status, reason, fields, isUnframed)
+	v.RequestContext.Respond(status, reason, fields, isUnframed)
 	v.site.reach("after Respond")
 }
 
 func (v faultyVisit) End() {
-	v.Visit.End()
+	v.RequestContext.End()
 	v.site.reach("after End")
 }
 
@@ -92,8 +92,8 @@ func newPanicRig(t *testing.T, step string) *panicRig {
 		_, _ = w.Write(body)
 	}), Options{})
 	r.on(func() {
-		r.site = &faultySite{Site: r.route.Site, step: step, before: make(map[httpsite.Visit]bool)}
-		r.route.Site = r.site
+		r.site = &faultySite{Handler: r.route.Handler, step: step, before: make(map[httpsite.RequestContext]bool)}
+		r.route.Handler = r.site
 	})
 	r.wantEcho("first")
 	return r

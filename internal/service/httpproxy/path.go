@@ -16,19 +16,19 @@ import (
 //
 // The path of a gRPC call names its method, and is not changed.
 
-// appendPath appends the path to request from the backend. below is the rest of the client's path after the accept URI
+// appendPath appends the path to request from the backend. subpath is the rest of the client's path after the accept URI
 // a.
-func (rw *rewriter) appendPath(dst []byte, a *accept, below []byte) []byte {
+func (rw *rewriter) appendPath(dst []byte, a *accept, subpath []byte) []byte {
 	if rw.isGRPC {
-		return append(append(dst, a.root...), below...)
+		return append(append(dst, a.root...), subpath...)
 	}
 	if len(a.root) < len(a.path) {
-		if len(below) == 0 {
+		if len(subpath) == 0 {
 			return append(dst, rw.root...)
 		}
-		below = below[len("/"):]
+		subpath = subpath[len("/"):]
 	}
-	return append(append(dst, rw.base...), below...)
+	return append(append(dst, rw.base...), subpath...)
 }
 
 // replacePath replaces the connect URI's path at the front of target by base, or by root if target names that path itself

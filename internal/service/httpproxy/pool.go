@@ -23,8 +23,8 @@ type Resources interface {
 	ReserveTimeWait(addr netip.AddrPort) bool
 }
 
-// A pool holds the idle backend connections of one service on one event loop.
-type pool struct {
+// An idlePool holds the idle backend connections of one service on one event loop.
+type idlePool struct {
 	stacks map[idleKey]*idleStack
 	recent *idleStack // recent caches the last stack that was looked up, or is nil.
 	closed bool
@@ -38,9 +38,9 @@ type pool struct {
 
 // poolOf returns the idle pool for the loop of w. Pools are allocated on first use, because with 64 loops they would
 // take 10 kB per service.
-func (h *Handler) poolOf(w *session.Worker) *pool {
+func (h *Handler) poolOf(w *session.Worker) *idlePool {
 	if h.pools[w.Index] == nil {
-		h.pools[w.Index] = new(pool)
+		h.pools[w.Index] = new(idlePool)
 	}
 	return h.pools[w.Index]
 }
@@ -55,7 +55,7 @@ type idleKey struct {
 // An idleStack holds the idle connections with one key. The newest is reused first, so that surplus connections time
 // out. An empty stack stays while its connections are in use, which saves a map deletion and insertion per request.
 type idleStack struct {
-	pool   *pool
+	pool   *idlePool
 	key    idleKey
 	newest *connection
 	conns  int // conns counts the connections, both idle and in use.
@@ -90,10 +90,10 @@ func newServiceBudget(o *Options) *idle.Budget {
 
 // take selects a backend for the request, and returns a connection to it: an idle one, or one that has yet to be
 // dialed. err is the result of acquiring the lease, and the connection is never nil.
-func (s *site) take(v httpsite.Requester, lease upstream.Lease) (c *connection, err error) {
+func (s *acceptHandler) take(v httpsite.Requester, lease upstream.Lease) (c *connection, err error) {
 	h, w := s.h, v.Worker()
 	p := h.poolOf(w)
-	own, attached := v.Attached().(*login)
+	own, attached := v.Attached().(*privateConn)
 	attached = attached && own.c.h == h
 	if attached {
 		c = own.take()
@@ -120,7 +120,7 @@ func (s *site) take(v httpsite.Requester, lease upstream.Lease) (c *connection, 
 
 // idle takes an idle connection to an endpoint out of p, or returns nil. noRetry says that the request cannot be retried.
 // A connection through a tunnel serves only the client address that the inner gateway was told.
-func (h *Handler) idle(p *pool, at *upstream.Endpoint, isCall bool, v httpsite.Requester, noRetry bool) *connection {
+func (h *Handler) idle(p *idlePool, at *upstream.Endpoint, isCall bool, v httpsite.Requester, noRetry bool) *connection {
 	key := idleKey{endpoint: at, isCall: isCall}
 	if h.backends[at.Backend.Index].Reversed {
 		key.client = v.RemoteAddr().Addr()
@@ -146,7 +146,7 @@ func (h *Handler) idle(p *pool, at *upstream.Endpoint, isCall bool, v httpsite.R
 
 // stack returns the idle stack for key, or nil. It caches the last result: most services have only one stack, and with
 // many services a map lookup misses the CPU cache.
-func (p *pool) stack(key idleKey) *idleStack {
+func (p *idlePool) stack(key idleKey) *idleStack {
 	if p.recent == nil || p.recent.key != key {
 		p.recent = p.stacks[key]
 	}
@@ -163,7 +163,7 @@ func (c *connection) isFresh() bool {
 }
 
 // put adds c to the idle pool, or closes it if the pool is closed.
-func (p *pool) put(c *connection) {
+func (p *idlePool) put(c *connection) {
 	if p.closed {
 		c.close()
 		return
@@ -189,7 +189,7 @@ func (p *pool) put(c *connection) {
 	}
 }
 
-func (p *pool) newEntry(key idleKey) *poolEntry {
+func (p *idlePool) newEntry(key idleKey) *poolEntry {
 	if p.stacks == nil {
 		p.stacks = make(map[idleKey]*idleStack)
 	}
@@ -255,7 +255,7 @@ func (e *poolEntry) unlink() {
 }
 
 // closeIdle closes the idle connections to the endpoints that match, some in each turn of the loop.
-func (p *pool) closeIdle(matches func(*upstream.Endpoint) bool) {
+func (p *idlePool) closeIdle(matches func(*upstream.Endpoint) bool) {
 	left := idle.ClosesPerTurn
 	for key, s := range p.stacks {
 		for c := s.newest; c != nil && matches(key.endpoint); c = s.newest {
@@ -269,7 +269,7 @@ func (p *pool) closeIdle(matches func(*upstream.Endpoint) bool) {
 }
 
 // empty closes all idle connections, and stops pooling new ones.
-func (p *pool) empty() {
+func (p *idlePool) empty() {
 	p.closed = true
 	p.closeIdle(func(*upstream.Endpoint) bool { return true })
 }

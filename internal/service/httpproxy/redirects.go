@@ -50,7 +50,7 @@ func (c *connection) followRedirect(r *http1.Response) bool {
 	to.Scheme, to.Fragment = schemes[to.Scheme], ""
 	next := &connection{h: c.h, pool: c.pool, w: c.w, backend: c.backend, lease: c.h.upstreams.NewLease(upstream.Request{})}
 	next.exchange = exchange{
-		v: c.v, visit: c.visit, site: c.site, host: c.host, public: c.public, req: c.req, requestSent: c.requestSent,
+		requester: c.requester, rc: c.rc, handler: c.handler, host: c.host, public: c.public, req: c.req, requestSent: c.requestSent,
 		redirect: &redirect{to: to, count: count + 1}, requestHead: c.redirectedHead(to), early: buffers.Get(0),
 	}
 	next.redirect.cookie = c.issueCookie()
@@ -58,7 +58,7 @@ func (c *connection) followRedirect(r *http1.Response) bool {
 		next.redirect.from = c.serverAddr()
 	}
 	c.close()
-	next.v.SetVisitor(visitor{next})
+	next.requester.SetRequestHandler(requestHandler{next})
 	next.resolveRedirect()
 	return true
 }
@@ -76,9 +76,9 @@ func (c *connection) serverAddr() netip.AddrPort {
 
 // resolveRedirect looks up where the redirect leads, and sends the request there.
 func (c *connection) resolveRedirect() {
-	c.h.o.Elsewhere(c.w, c.redirect.from, c.redirect.to, func(addrs []netip.AddrPort, path session.Path, err error) {
+	c.h.o.ResolveRedirect(c.w, c.redirect.from, c.redirect.to, func(addrs []netip.AddrPort, path session.Path, err error) {
 		switch {
-		case c.v == nil: // The client has disconnected.
+		case c.requester == nil: // The client has disconnected.
 		case err != nil || len(addrs) == 0:
 			err = cmp.Or(err, outage.ErrUnknownName)
 			c.fail(err)

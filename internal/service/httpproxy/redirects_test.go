@@ -172,9 +172,9 @@ func TestClientReadsWhileRedirected(t *testing.T) {
 		io.WriteString(c, "HTTP/1.1 302 Found\r\nLocation: /2\r\n\r\n")
 	})
 	h, addr := serve(t, back, Options{Redirects: 1})
-	found, redirected := h.o.Elsewhere, make(chan func(), 1)
+	found, redirected := h.o.ResolveRedirect, make(chan func(), 1)
 	h.on(func() {
-		h.o.Elsewhere = func(w *session.Worker, from netip.AddrPort, to *url.URL, then func([]netip.AddrPort, session.Path, error)) {
+		h.o.ResolveRedirect = func(w *session.Worker, from netip.AddrPort, to *url.URL, then func([]netip.AddrPort, session.Path, error)) {
 			redirected <- func() { found(w, from, to, then) }
 		}
 	})

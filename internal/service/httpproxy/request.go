@@ -42,8 +42,8 @@ func (c *connection) waited() time.Duration {
 
 // appendRequest appends the request head to send to the backend of c, and records in c.req what is needed to handle the
 // response.
-func (s *site) appendRequest(dst []byte, c *connection, r *http1.Request) []byte {
-	h, v, b, a := s.h, c.v, c.backend, &c.req
+func (s *acceptHandler) appendRequest(dst []byte, c *connection, r *http1.Request) []byte {
+	h, v, b, a := s.h, c.requester, c.backend, &c.req
 	req := v.Request()
 	*a = requestInfo{at: v.Worker().Loop.Now(), head: string(req.Method) == "HEAD", http10: r.Minor == 0, expectsContinue: r.Expect100, noRetry: !req.CanRetry()}
 	a.hints = s.hintsOf(req, r)
@@ -51,7 +51,7 @@ func (s *site) appendRequest(dst []byte, c *connection, r *http1.Request) []byte
 		a.cookie = h.upstreams.CookieRequestOf(req)
 	}
 	dst = append(append(dst, req.Method...), ' ')
-	dst = b.appendPath(dst, &s.accept, req.Below)
+	dst = b.appendPath(dst, &s.accept, req.Subpath)
 	if i := bytes.IndexByte(r.Target, '?'); i >= 0 {
 		dst = append(dst, r.Target[i:]...)
 	}
@@ -119,7 +119,7 @@ func (s *site) appendRequest(dst []byte, c *connection, r *http1.Request) []byte
 				}
 			}
 		}
-		if s.keeps(name, listed) && (!relayed || !http1.EqualFold(name, headers.ForwardedFor)) {
+		if s.isForwarded(name, listed) && (!relayed || !http1.EqualFold(name, headers.ForwardedFor)) {
 			dst = appendField(dst, name, h.o.Upstream.Sticky.ForBackend(http1.Field{Name: name, Value: value}))
 		}
 	}
@@ -188,9 +188,9 @@ func appendField[N, V string | []byte](dst []byte, name N, value V) []byte {
 	return append(append(dst, value...), '\r', '\n')
 }
 
-// keeps reports whether the client's header with this name is forwarded to the backend. listed has the names in the
+// isForwarded reports whether the client's header with this name is forwarded to the backend. listed has the names in the
 // Connection header.
-func (s *site) keeps(name, listed []byte) bool {
+func (s *acceptHandler) isForwarded(name, listed []byte) bool {
 	o := &s.h.o
 	switch {
 	case headers.RequestHop.Ends(name, listed), !s.forwards(name), o.Request.Drops(name):
@@ -200,6 +200,6 @@ func (s *site) keeps(name, listed []byte) bool {
 }
 
 // relayed reports whether another member has relayed the request.
-func (s *site) relayed(r *http1.Request) bool {
+func (s *acceptHandler) relayed(r *http1.Request) bool {
 	return s.h.o.Relayed != "" && r.Count(s.h.o.Relayed) > 0
 }

@@ -13,9 +13,9 @@ import (
 )
 
 // fail fills in the response for a backend that has failed with err.
-func (h *Handler) fail(v httpsite.Visit, err error) {
-	r, status := v.Reply(), outage.Status(err)
-	h.o.Outcomes.Respond(httpsite.OriginOf(v), status)
+func (h *Handler) fail(rc httpsite.RequestContext, err error) {
+	r, status := rc.Reply(), outage.Status(err)
+	h.o.Outcomes.Respond(httpsite.OriginOf(rc), status)
 	if h.o.CompatErrors {
 		status = http.StatusGatewayTimeout
 	}
@@ -28,7 +28,7 @@ func (h *Handler) fail(v httpsite.Visit, err error) {
 
 // responseFields returns the header fields of r for the client, with Location and cookies rewritten. They are valid
 // until the next call on this loop.
-func (s *site) responseFields(c *connection, r *http1.Response) []http1.Field {
+func (s *acceptHandler) responseFields(c *connection, r *http1.Response) []http1.Field {
 	listed, fields, sized := r.ConnectionOptions(), c.pool.fields[:0], false
 	if len(listed) > 0 && (r.Status == 101 || r.Status == 426) {
 		listed = nil // Connection lists Upgrade here, which the client must get too.
@@ -95,12 +95,12 @@ func (s *site) responseFields(c *connection, r *http1.Response) []http1.Field {
 }
 
 // mapURL rewrites the redirect target to, from the response on c, into the client's URL space.
-func (s *site) mapURL(c *connection, to string) string {
+func (s *acceptHandler) mapURL(c *connection, to string) string {
 	return s.h.mapLocation(c.backend, to, s.accept.calledBy(string(c.host)), string(c.public), c.req.hints)
 }
 
 // hideBackend rewrites a URL that names a backend, as mapURL does. It leaves paths and other URLs unchanged.
-func (s *site) hideBackend(c *connection, to string) string {
+func (s *acceptHandler) hideBackend(c *connection, to string) string {
 	if isPathAbsolute(to) {
 		return to
 	}

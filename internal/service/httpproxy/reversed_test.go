@@ -31,7 +31,7 @@ func (r *rig) asksFrom(t *testing.T, client string) string {
 	t.Helper()
 	accept, port := parse(t, "http://gateway.test:8110/a/"), new(front.Port)
 	port.Routes.Store(&front.Routes{Router: only{&front.Route{
-		Route: session.Route{Accept: accept.String(), Path: "/a/"}, Site: r.At(accept, nil), Origins: &origin.Policy{Open: true},
+		Route: session.Route{Accept: accept.String(), Path: "/a/"}, Handler: r.At(accept, nil), Origins: &origin.Policy{Open: true},
 	}}})
 	l, err := r.engine().Listen(netip.MustParseAddrPort("127.0.0.1:0"), engine.ListenOptions{Open: func(c *engine.Conn) engine.Handler {
 		return r.worker.Open(tunnelled{c, netip.MustParseAddrPort(client)}, port)

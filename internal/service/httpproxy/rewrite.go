@@ -165,7 +165,7 @@ func (rw *rewriter) sendsFixedPrefix(a *accept) bool {
 // mapCookie rewrites the Domain and Path attributes of one Set-Cookie value.
 func (rw *rewriter) mapCookie(cookie string, a *accept) string {
 	parts := strings.Split(cookie, ";")
-	kept := parts[:1]
+	out := parts[:1]
 	for _, part := range parts[1:] {
 		name, value, _ := strings.Cut(part, "=")
 		mapped := value
@@ -179,16 +179,16 @@ func (rw *rewriter) mapCookie(cookie string, a *accept) string {
 				mapped = rw.mapPath(strings.TrimSpace(value), a)
 			}
 		default:
-			kept = append(kept, part)
+			out = append(out, part)
 			continue
 		}
 		if mapped == value {
-			kept = append(kept, part)
+			out = append(out, part)
 		} else if mapped != "" {
-			kept = append(kept, name+"="+mapped)
+			out = append(out, name+"="+mapped)
 		}
 	}
-	return strings.Join(kept, ";")
+	return strings.Join(out, ";")
 }
 
 func (rw *rewriter) mapDomain(domain string, a *accept) string {

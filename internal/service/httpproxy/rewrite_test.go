@@ -188,7 +188,7 @@ func TestLooped(t *testing.T) {
 		"1.1 kaazing-me": true, "1.0 other, 1.1 kaazing-me (c)": true, "HTTP/1.1 KAAZING-ME": true,
 		"1.1 kaazing-me2": false, "kaazing-me": false, "": false, "1.1 x, 1.1 y": false,
 	} {
-		if got := h.named([]byte("1.1 a, " + via)); got != want {
+		if got := h.isInVia([]byte("1.1 a, " + via)); got != want {
 			t.Errorf("named(%q) = %v, want %v", via, got, want)
 		}
 	}

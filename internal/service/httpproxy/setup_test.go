@@ -120,7 +120,7 @@ func serveAs(t testing.TB, back string, o Options, u *user) (*rig, string) {
 		o.Targets = []Target{target(t, back)}
 	}
 	o.ConnectTimeout, o.KeepAliveTimeout = cmp.Or(o.ConnectTimeout, 10*time.Second), cmp.Or(o.KeepAliveTimeout, 4*time.Second)
-	o.Elsewhere = func(w *session.Worker, _ netip.AddrPort, to *url.URL, then func([]netip.AddrPort, session.Path, error)) {
+	o.ResolveRedirect = func(w *session.Worker, _ netip.AddrPort, to *url.URL, then func([]netip.AddrPort, session.Path, error)) {
 		at := netip.MustParseAddrPort(strings.Replace(to.Host, "localhost", "127.0.0.1", 1))
 		w.Loop.Post(func() { then([]netip.AddrPort{at}, nil, nil) })
 	}
@@ -132,8 +132,8 @@ func serveAs(t testing.TB, back string, o Options, u *user) (*rig, string) {
 	h := New(o)
 	accept := parse(t, "http://gateway.test:8110/a/")
 	route := &front.Route{
-		Route: session.Route{Accept: accept.String(), Path: "/a/"}, IsHTTPProxy: true, Site: h.At(accept, nil),
-		Origins: &origin.Policy{Open: true}, Guard: u,
+		Route: session.Route{Accept: accept.String(), Path: "/a/"}, IsHTTPProxy: true, Handler: h.At(accept, nil),
+		Origins: &origin.Policy{Open: true}, Authenticator: u,
 	}
 	port := new(front.Port)
 	port.Routes.Store(&front.Routes{Router: only{route}})

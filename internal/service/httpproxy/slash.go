@@ -12,9 +12,9 @@ import (
 
 // The twin of a URL differs from it only in the trailing slash. Many servers redirect from one to the other.
 
-// twinDigest returns the digest of the request's URL with the trailing slash toggled. below is the path after the
+// twinDigest returns the digest of the request's URL with the trailing slash toggled. subpath is the path after the
 // accept path.
-func twinDigest(below, query []byte) uint32 { return digest(below, query) ^ 1 }
+func twinDigest(subpath, query []byte) uint32 { return digest(subpath, query) ^ 1 }
 
 // digest returns a checksum of path and query, whose lowest bit says whether the path ends in a slash.
 func digest(path, query []byte) uint32 {
@@ -34,11 +34,11 @@ func (h LocationHints) isTwin(target string) bool {
 
 // ServesRoot reports whether a request for /app may be redirected to the accept URI /app/. It is false while the
 // backend redirects /app/ back to /app, which would loop. It is safe for any goroutine.
-func (s *site) ServesRoot([]byte) bool { return !s.accept.dropsSlash.Load() }
+func (s *acceptHandler) ServesRoot([]byte) bool { return !s.accept.dropsSlash.Load() }
 
 // watchRoot records, from a response for the accept path itself, whether the backend redirects to that path without its
 // trailing slash. fields are the response headers after rewriting.
-func (s *site) watchRoot(c *connection, status int, fields []http1.Field) {
+func (s *acceptHandler) watchRoot(c *connection, status int, fields []http1.Field) {
 	a := &s.accept
 	switch status {
 	case http.StatusOK:

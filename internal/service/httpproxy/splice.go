@@ -2,25 +2,25 @@ package httpproxy
 
 import "github.com/kzfast/kzfast/internal/session/httpsite"
 
-var _ httpsite.Proxy = visitor{}
+var _ httpsite.Proxy = requestHandler{}
 
 // Splice implements engine.Splicer for the response body. Response heads and chunk framing go through Data, and so does
 // the last byte: only a read reveals that a backend sent more than it announced, which the next request would take for
 // its response.
 func (c *connection) Splice(fd int) int {
 	n := c.body.Ahead() - 1
-	if c.visit == nil || !c.responding || n <= 0 {
+	if c.rc == nil || !c.responding || n <= 0 {
 		return 0
 	}
-	moved := c.visit.SpliceFrom(fd, n)
+	moved := c.rc.SpliceFrom(fd, n)
 	c.body.Skip(moved)
 	c.pauseIfClientSlow()
 	return moved
 }
 
-// SpliceContent implements [httpsite.Proxy]. It splices nothing while the request is buffered, or while Expect:
+// SpliceBody implements [httpsite.Proxy]. It splices nothing while the request is buffered, or while Expect:
 // 100-continue is pending, because the first body bytes have to end that wait.
-func (c visitor) SpliceContent(fd, n int) int {
+func (c requestHandler) SpliceBody(fd, n int) int {
 	if c.t == nil || c.early != nil || c.buffer != nil || c.req.expectsContinue {
 		return 0
 	}
@@ -28,9 +28,9 @@ func (c visitor) SpliceContent(fd, n int) int {
 	if c.trailers != nil {
 		c.trailers.body.Skip(moved)
 	}
-	if c.t.Over() {
+	if c.t.Congested() {
 		c.armTimeout()
-		c.visit.Pause()
+		c.rc.Pause()
 	}
 	return moved
 }

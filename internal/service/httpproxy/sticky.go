@@ -30,7 +30,7 @@ func (c *connection) failoverCookie() []byte {
 	if cookie == "" {
 		return nil
 	}
-	a := &c.site.accept
+	a := &c.handler.accept
 	cookie += "; Path=" + cmp.Or(strings.TrimSuffix(a.path, "/"), "/") + "; Max-Age=2592000; HttpOnly"
 	if a.scheme == "https" {
 		cookie += "; Secure; SameSite=None"
@@ -61,7 +61,7 @@ func (c *connection) issueCookie() []byte {
 		return c.redirect.cookie
 	}
 	r := c.req.cookie
-	r.OverTLS = r.OverTLS || c.site.accept.scheme == "https" // A request restored after a binary upgrade has lost req.cookie.
+	r.OverTLS = r.OverTLS || c.handler.accept.scheme == "https" // A request restored after a binary upgrade has lost req.cookie.
 	return c.lease.IssueCookie(r)
 }
 
@@ -69,7 +69,7 @@ func (c *connection) issueCookie() []byte {
 func (c *connection) withStickyCookie(status int, fields []http1.Field) []http1.Field {
 	fields = slices.DeleteFunc(fields, c.h.o.Upstream.Cookie.IsSetBy)
 	isInterim := status < http.StatusOK && status != http.StatusSwitchingProtocols
-	if isInterim || c.visit == nil { // For a WebSocket handshake, package proxy sets the cookie.
+	if isInterim || c.rc == nil { // For a WebSocket handshake, package proxy sets the cookie.
 		return fields
 	}
 	cookie := c.issueCookie()

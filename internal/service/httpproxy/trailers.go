@@ -16,16 +16,16 @@ import (
 
 // trailers filters the trailer fields of a chunked request body.
 type trailers struct {
-	s      *site
+	s      *acceptHandler
 	owners []*session.Route // owners are the other routes whose reserved headers apply to the request.
 	body   http1.Body
 	line   []byte // line buffers an incomplete trailer line.
 }
 
-// pass returns p, the next bytes of the chunked body, without the forbidden trailers. It may modify p.
-func (t *trailers) pass(p []byte) []byte {
+// filter returns p, the next bytes of the chunked body, without the forbidden trailers. It may modify p.
+func (t *trailers) filter(p []byte) []byte {
 	n := t.takeChunks(p)
-	kept, p := p[:n], p[n:]
+	out, p := p[:n], p[n:]
 	for len(p) > 0 {
 		end := min(t.body.Ahead(), len(p))
 		if end == 0 {
@@ -37,23 +37,23 @@ func (t *trailers) pass(p []byte) []byte {
 		part := p[:end]
 		p = p[end:]
 		if !t.body.Trailing() {
-			kept = append(kept, t.take(part)...)
+			out = append(out, t.advance(part)...)
 			continue
 		}
-		t.take(part)
+		t.advance(part)
 		if t.line = append(t.line, part...); part[len(part)-1] != '\n' {
 			continue
 		}
-		if name, _, _ := bytes.Cut(t.line, []byte{':'}); t.keeps(http1.TrimBlanks(name)) {
+		if name, _, _ := bytes.Cut(t.line, []byte{':'}); t.isForwarded(http1.TrimBlanks(name)) {
 			if len(t.line) > len(part) { // The line began in an earlier read, so it does not fit into p.
-				kept = append(bytes.Clone(kept), t.line...)
+				out = append(bytes.Clone(out), t.line...)
 			} else {
-				kept = append(kept, part...)
+				out = append(out, part...)
 			}
 		}
 		t.line = t.line[:0]
 	}
-	return kept
+	return out
 }
 
 // takeChunks advances the chunk parser to the end of the last chunk data in p, and returns that offset. No trailer can
@@ -70,12 +70,12 @@ func (t *trailers) takeChunks(p []byte) (n int) {
 	}
 }
 
-// keeps reports whether the trailer with this name is forwarded. Fields that route or frame a request never are (RFC
+// isForwarded reports whether the trailer with this name is forwarded. Fields that route or frame a request never are (RFC
 // 9110 §6.5.1).
-func (t *trailers) keeps(name []byte) bool {
+func (t *trailers) isForwarded(name []byte) bool {
 	isReserved := slices.ContainsFunc(t.s.h.o.Reserved, func(reserved string) bool { return headers.Alike(name, reserved) })
 	isReserved = isReserved || slices.ContainsFunc(t.owners, func(o *session.Route) bool { return o.Options.Reserves != nil && o.Options.Reserves(name) })
-	return !isReserved && t.s.keeps(name, nil) && !headers.MayNameHost(name) && !http1.IsOneOf(name, "Host", "Content-Length", "Transfer-Encoding")
+	return !isReserved && t.s.isForwarded(name, nil) && !headers.MayNameHost(name) && !http1.IsOneOf(name, "Host", "Content-Length", "Transfer-Encoding")
 }
 
 // onBodyError aborts a response whose chunked body cannot be parsed. That counts against the backend's health, unless
@@ -86,14 +86,14 @@ func (c *connection) onBodyError(err error) {
 		return
 	}
 	if c.h.logs.First("trailers", time.Now()) {
-		c.h.o.Logger.Warn("response cut at a limit", "backend", c.backend.upstream.Figures().URI, "err", err,
+		c.h.o.Logger.Warn("response cut at a limit", "backend", c.backend.upstream.Summary().URI, "err", err,
 			"remedy", "the limit is fixed: have the backend send the data in headers or in the body")
 	}
 	c.abort(err)
 }
 
-// take advances the chunk parser over p, whose framing is already validated, and returns p.
-func (t *trailers) take(p []byte) []byte {
+// advance advances the chunk parser over p, whose framing is already validated, and returns p.
+func (t *trailers) advance(p []byte) []byte {
 	for rest := p; len(rest) > 0; {
 		_, n, err := t.body.Next(rest)
 		if n == 0 || err != nil {

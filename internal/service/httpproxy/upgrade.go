@@ -67,12 +67,12 @@ func (c *connection) switchProtocols(r *http1.Response, in []byte) {
 		return
 	}
 	c.logAttempt(nil)
-	c.lease.Endpoint().Answered(r.Status, c.waited())
+	c.lease.Endpoint().RecordResponse(r.Status, c.waited())
 	c.lease.Responded(r.Status)
-	v, server, fields := c.visit, c.t, c.site.responseFields(c, r)
+	rc, server, fields := c.rc, c.t, c.handler.responseFields(c, r)
 	server.SetTimeout(0)
-	v.SetVisitor(&upgradeClaim{lease: c.lease})
+	rc.SetRequestHandler(&upgradeClaim{lease: c.lease})
 	c.t, c.lease = nil, upstream.Lease{}
 	c.close()
-	v.Switch(r.Reason, fields, server, in)
+	rc.Switch(r.Reason, fields, server, in)
 }

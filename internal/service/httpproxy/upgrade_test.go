@@ -26,7 +26,7 @@ func TestUpgradeFreesTheRequestState(t *testing.T) {
 	var request weak.Pointer[connection]
 	proxy.on(func() {
 		for c := range proxy.worker.All() {
-			request = weak.Make(c.Served().(visitor).connection)
+			request = weak.Make(c.Served().(requestHandler).connection)
 		}
 	})
 	if request.Value() == nil {

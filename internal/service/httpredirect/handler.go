@@ -52,7 +52,7 @@ type Handler struct {
 	anyHost  bool          // the location's host is only an asterisk
 	status   int
 	reason   string
-	withBody *httpadapter.Site // discards a request body before the response
+	withBody *httpadapter.Adapter // discards a request body before the response
 }
 
 // New checks o and returns its handler. The error names the faulty option.
@@ -118,14 +118,14 @@ func printable(s string) bool {
 	return !strings.ContainsFunc(s, func(r rune) bool { return r < ' ' || r > '~' })
 }
 
-// Visit implements [httpsite.Site].
-func (h *Handler) Visit(v httpsite.Visit) httpsite.Visitor {
-	r := v.Request().Head
+// Serve implements [httpsite.Handler].
+func (h *Handler) Serve(rc httpsite.RequestContext) httpsite.RequestHandler {
+	r := rc.Request().Head
 	if r.HasBody() {
-		return h.withBody.Visit(v)
+		return h.withBody.Serve(rc)
 	}
-	reply := v.Reply()
-	to := h.location(r.Authority, v.Request().Path, r.RawQuery)
+	reply := rc.Reply()
+	to := h.location(r.Authority, rc.Request().Path, r.RawQuery)
 	if to == nil {
 		reply.Fail(http.StatusBadRequest, "")
 		return nil
@@ -133,7 +133,7 @@ func (h *Handler) Visit(v httpsite.Visit) httpsite.Visitor {
 	reply.Status, reply.Reason, reply.Layout = h.status, h.reason, http1.LayoutCloseLast
 	reply.Fields = append(reply.Fields, h.fields...)
 	reply.Fields[len(reply.Fields)-1].Value = to
-	if string(v.Request().Method) == http.MethodHead {
+	if string(rc.Request().Method) == http.MethodHead {
 		reply.Length = http1.LengthSorted
 	}
 	return nil

@@ -89,7 +89,7 @@ func TestVanishedClientIsNoNormalClose(t *testing.T) {
 			t.Errorf("the backend got %q; closed %v, reset %v", got, far.Closed, far.Aborted)
 		}
 		far.Handler.Closed(nil)
-		if f := r.s.Pool().Backends()[0].Figures(); !f.Up || f.Connections != 0 {
+		if f := r.s.Pool().Backends()[0].Summary(); !f.Up || f.Connections != 0 {
 			t.Errorf("%+v", f)
 		}
 	})
@@ -128,7 +128,7 @@ func TestRedirectToTheSameHostLeaksNoConnection(t *testing.T) {
 		}
 	}
 	testkit.Eventually(t, "no connection is counted", func() bool {
-		return r.s.Pool().Backends()[0].Figures().Connections == 0 && r.s.Pool().Endpoints()[0].Leases() == 0
+		return r.s.Pool().Backends()[0].Summary().Connections == 0 && r.s.Pool().Endpoints()[0].Leases() == 0
 	})
 }
 

@@ -21,8 +21,8 @@ type byteStream struct {
 	closeEndsRequest bool
 	// isBackendGateway says that the backend has named itself a gateway in its WebSocket handshake.
 	isBackendGateway bool
-	// isBackendHop is set if the backend is another gateway that forwards the stream to a TCP server.
-	isBackendHop bool
+	// isBackendRelay is set if the backend is another gateway that forwards the stream to a TCP server.
+	isBackendRelay bool
 }
 
 // newByteStream marks p as carrying a byte stream.
@@ -54,37 +54,37 @@ func (s *byteStream) CountSpliced(from session.Channel, n int) { s.count(from, n
 // count records n bytes that were read from the side from, so that a drain can tell the [streamState]. data has these
 // bytes, or is nil.
 func (s *byteStream) count(from session.Channel, n int, data []byte) {
-	now, fromClient := s.p.w.Ticks(), from == s.p.near
+	now, fromClient := s.p.w.Ticks(), from == s.p.client
 	s.traffic.add(now, n, fromClient)
 	s.shutdown.add(now, data, fromClient)
 }
 
-func (s *byteStream) isOpen() bool { return s.p.near != nil && !s.p.isCutOff() }
+func (s *byteStream) isOpen() bool { return s.p.client != nil && !s.p.isCutOff() }
 
 // awaitsReceipt reports whether the client is another gateway that has half-closed its tunnel stream, and waits for
 // confirmation that its bytes have reached the backend.
 func (s *byteStream) awaitsReceipt() bool {
-	return isBytes(s.p.near) && streamOf(s.p.near).AwaitsAnswer()
+	return isBytes(s.p.client) && streamOf(s.p.client).AwaitsAnswer()
 }
 
 // passClientFailure reports whether the client connection, which ended with frame, was lost rather than closed cleanly.
 // If so, it resets the backend connection. s may be nil.
-func (s *byteStream) passClientFailure(near session.Channel, frame closeFrame) bool {
+func (s *byteStream) passClientFailure(client session.Channel, frame closeFrame) bool {
 	if s == nil {
 		return false
 	}
 	p := s.p
-	hasAbandonedClose := !isBytes(near) && p.end.up.state == ending
+	hasAbandonedClose := !isBytes(client) && p.end.up.state == ending
 	isLost := frame.code == wsproto.CodeAbnormal || hasAbandonedClose
 	if !isLost || p.end.up.state == delivered {
 		return false
 	}
 	switch {
 	case !s.hasBackend():
-	case !isBytes(p.far):
-		s.resetWebSocket(p.far)
-	case isBytes(near):
-		session.PassFailure(streamOf(near), streamOf(p.far))
+	case !isBytes(p.backend):
+		s.resetWebSocket(p.backend)
+	case isBytes(client):
+		session.PassFailure(streamOf(client), streamOf(p.backend))
 	}
 	return true
 }
@@ -92,38 +92,38 @@ func (s *byteStream) passClientFailure(near session.Channel, frame closeFrame) b
 // hasBackendFailed reports whether the backend connection, which ended with the close status frame, was lost rather
 // than closed cleanly. A missing Close frame proves a failure only if the backend is a gateway, because some WebSocket
 // servers, such as websocketd, never send the frame.
-func (s *byteStream) hasBackendFailed(far session.Dialed, frame closeFrame) bool {
+func (s *byteStream) hasBackendFailed(backend session.Dialed, frame closeFrame) bool {
 	switch {
-	case isBytes(far):
-		return streamOf(far).Failure() != session.NoFailure
-	case websocket.HasClosedBetweenMessages(far):
-		return s.isGateway(far) || websocket.HasReportedFailure(far)
-	case frame.isCut() && s.isGateway(far):
+	case isBytes(backend):
+		return streamOf(backend).Failure() != session.NoFailure
+	case websocket.HasClosedBetweenMessages(backend):
+		return s.isGateway(backend) || websocket.HasReportedFailure(backend)
+	case frame.isCut() && s.isGateway(backend):
 		return true
 	}
-	return far.Cause() != nil || reportsFailure(far, frame)
+	return backend.Cause() != nil || reportsFailure(backend, frame)
 }
 
 // passBackendEnd resets the client if the backend connection, which ended with frame, has failed.
-func (s *byteStream) passBackendEnd(far session.Dialed, frame closeFrame) {
-	switch near := s.p.near; {
+func (s *byteStream) passBackendEnd(backend session.Dialed, frame closeFrame) {
+	switch client := s.p.client; {
 	case !s.isOpen():
-	case !isBytes(near) && near.IsClosing() && s.isTransferring():
+	case !isBytes(client) && client.IsClosing() && s.isTransferring():
 		// The outer gateway has the backend's Close frame, and would let its client finish an upload that nobody reads.
-		if t := near.Connection(); t != nil {
+		if t := client.Connection(); t != nil {
 			t.CloseWithReset()
 		}
-	case !s.hasBackendFailed(far, frame):
-	case isBytes(near) && isBytes(far):
-		session.PassFailure(streamOf(far), streamOf(near))
-	case isBytes(far) && streamOf(far).Failure() == session.WriteRefused: // The Close frame stands for the backend's FIN.
+	case !s.hasBackendFailed(backend, frame):
+	case isBytes(client) && isBytes(backend):
+		session.PassFailure(streamOf(backend), streamOf(client))
+	case isBytes(backend) && streamOf(backend).Failure() == session.WriteRefused: // The Close frame stands for the backend's FIN.
 	default:
-		websocket.ReportFailure(near)
-		near.Close(wsproto.CodeAbnormal, "")
+		websocket.ReportFailure(client)
+		client.Close(wsproto.CodeAbnormal, "")
 	}
 }
 
-func (s *byteStream) hasBackend() bool { return s.p.far != nil && s.p.isConnected() }
+func (s *byteStream) hasBackend() bool { return s.p.backend != nil && s.p.isConnected() }
 
 // Cut closes both the client and the backend connection, as their [streamState] requires. It reports false if the client
 // is already closed.
@@ -133,13 +133,13 @@ func (s *byteStream) Cut(code wsproto.Code, reason string) bool {
 	}
 	p, frame := s.p, closeFrame{code, reason}
 	if s.CheckTransfer() {
-		session.MarkIncomplete(p.near)
+		session.MarkIncomplete(p.client)
 		frame = resetFrame
 	}
 	// The rest of an upload must not complete a request whose client is told of a failure. A client that has closed may
 	// never learn of one, so its bytes are delivered.
-	if s.hasBackend() && p.far.HasBacklog() && !p.hasClientClosed() {
-		p.far.Abort()
+	if s.hasBackend() && p.backend.HasBacklog() && !p.hasClientClosed() {
+		p.backend.Abort()
 	}
 	s.endBoth(frame)
 	return true
@@ -151,9 +151,9 @@ func (s *byteStream) endBoth(frame closeFrame) {
 	p := s.p
 	needsReset := s.checkState() != streamAtRest
 	p.DiscardBuffered()
-	sides := []session.Channel{p.near}
+	sides := []session.Channel{p.client}
 	if s.hasBackend() {
-		sides = append(sides, p.far)
+		sides = append(sides, p.backend)
 	}
 	// Close the TCP side first: closing a WebSocket can end the session at once, and the TCP side would then get a FIN even if
 	// a reset is due.
@@ -171,7 +171,7 @@ func (s *byteStream) endBoth(frame closeFrame) {
 
 func (s *byteStream) endWebSocket(side session.Channel, frame closeFrame) {
 	switch {
-	case frame == resetFrame, side.IsClosing() && s.isBackendHop: // A gateway that was already sent a Close frame cannot get another.
+	case frame == resetFrame, side.IsClosing() && s.isBackendRelay: // A gateway that was already sent a Close frame cannot get another.
 		s.resetWebSocket(side)
 	case s.isGateway(side) && !frame.isCut():
 		side.Close(wsproto.CodeGoingAway, frame.reason)
@@ -196,13 +196,13 @@ func (s *byteStream) snapshot() *StreamSnapshot {
 	isTransfer := s.traffic.isTransfer(now) || s.traffic.awaitsReply(now) || s.closeEndsRequest
 	return &StreamSnapshot{
 		IsActive: isTransfer || s.traffic.isOneWay(now), IsTransfer: isTransfer,
-		IsBackendGateway: s.isBackendGateway, IsBackendHop: s.isBackendHop,
+		IsBackendGateway: s.isBackendGateway, IsBackendHop: s.isBackendRelay,
 	}
 }
 
 func (k *StreamSnapshot) restore(p *pair) {
 	s := newByteStream(p)
-	s.isBackendGateway, s.isBackendHop = k.IsBackendGateway, k.IsBackendHop
+	s.isBackendGateway, s.isBackendRelay = k.IsBackendGateway, k.IsBackendHop
 	if k.IsActive {
 		s.traffic.markOneWay(p.w.Ticks())
 	}

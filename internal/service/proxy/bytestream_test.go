@@ -227,7 +227,7 @@ func TestInnerGatewayForwardsRepliesBehindAHalfClose(t *testing.T) {
 func TestTrafficSurvivesAnUpgrade(t *testing.T) {
 	for _, before := range []StreamSnapshot{{}, {IsActive: true, IsBackendGateway: true}, {IsActive: true, IsTransfer: true, IsBackendHop: true}} {
 		r := newRig(t, Options{})
-		kept := looptest.Carried(t, &KeptPair{Stream: &before}).(*KeptPair)
+		kept := looptest.Carried(t, &PairSnapshot{Stream: &before}).(*PairSnapshot)
 		after := r.s.restorePair(r.w, kept).end.byteStream().snapshot()
 		if after == nil || *after != before {
 			t.Errorf("%+v has become %+v", before, after)

@@ -30,13 +30,13 @@ type Forwarding struct {
 
 // A clientRequest is the part of a client's request that is forwarded to backends.
 type clientRequest struct {
-	host         string // host is the Host header to send, or "" for the backend's own name.
-	below, query string
-	fields       []http1.Field  // fields is nil if the client's request is not forwarded.
-	login        *headers.Login // login is nil unless the backend is told who has logged in.
-	addr         netip.Addr     // addr is the client's address. It is zero after an upgrade from a release that did not save it.
-	accept       string         // accept is the path of the accept URI that the client has used.
-	id           *http1.Field   // id is the header with the request ID, or nil.
+	host           string // host is the Host header to send, or "" for the backend's own name.
+	subpath, query string
+	fields         []http1.Field  // fields is nil if the client's request is not forwarded.
+	login          *headers.Login // login is nil unless the backend is told who has logged in.
+	addr           netip.Addr     // addr is the client's address. It is zero after an upgrade from a release that did not save it.
+	accept         string         // accept is the path of the accept URI that the client has used.
+	id             *http1.Field   // id is the header with the request ID, or nil.
 }
 
 // clientRequestOf copies the parts of r that go into handshakes with backends, such as the path, headers and user. It
@@ -44,8 +44,8 @@ type clientRequest struct {
 func (s *Service) clientRequestOf(client netip.AddrPort, r *session.Request) (q *clientRequest) {
 	if r.Fields != nil && s.o.Forwarding.Client {
 		q = s.o.Forwarding.requestOf(r)
-		if s.followsSite() {
-			q.fields = s.siteFields(r)
+		if s.followsHTTPProxy() {
+			q.fields = s.httpProxyFields(r)
 		} else {
 			q.fields = s.o.Forwarding.fieldsOf(r)
 		}
@@ -70,7 +70,7 @@ func (s *Service) clientRequestOf(client netip.AddrPort, r *session.Request) (q 
 		login := headers.LoginOf(r.Principal, r.Roles)
 		q.login = &login
 	}
-	if edit.NeedsSource() && !edit.Keeps(headers.Source{Addr: q.addr, Received: r.Fields}) {
+	if edit.NeedsSource() && !edit.TrustsSender(headers.Source{Addr: q.addr, Received: r.Fields}) {
 		// This is decided on the original header, because q.fields no longer show whether a proxy has relayed the request.
 		q.fields = slices.DeleteFunc(q.fields, func(f http1.Field) bool { return edit.IsSource(f.Name) })
 	}
@@ -79,7 +79,7 @@ func (s *Service) clientRequestOf(client netip.AddrPort, r *session.Request) (q 
 
 // requestOf copies the host, path and query of the request r of a client.
 func (f *Forwarding) requestOf(r *session.Request) *clientRequest {
-	q := &clientRequest{below: string(r.Below), query: f.stripGatewayParams(r.Query)}
+	q := &clientRequest{subpath: string(r.Subpath), query: f.stripGatewayParams(r.Query)}
 	if f.PublicHost {
 		q.host = string(r.Host)
 	}
@@ -185,7 +185,7 @@ func (q *clientRequest) applyTo(h *wsproto.Handshake, d *session.Dialing, edit *
 func (q *clientRequest) target(connect string) string {
 	path, query, _ := strings.Cut(connect, "?")
 	path = cmp.Or(path, "/")
-	switch below := q.below; {
+	switch below := q.subpath; {
 	case below == "":
 	case below[0] == ';', below[0] == '&':
 		path += below

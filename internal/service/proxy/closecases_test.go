@@ -24,7 +24,7 @@ func failOnPanic(t *testing.T) {
 func TestBackendRestartsDuringAFrameOfTheClient(t *testing.T) {
 	defer failOnPanic(t)
 	targets := []Target{{Addrs: addrs(backEnd, "127.0.0.1:6001"), WebSocket: &session.Dialing{Host: "b"}}}
-	r, near, far := dialingPair(t, Options{Targets: targets, Handover: mode.OnAnyEnd, Memory: 1 << 20, MaxPending: 1 << 20}, new(session.Upgrade))
+	r, near, far := dialingPair(t, Options{Targets: targets, Handover: mode.OnAnyEnd, ReplayBytes: 1 << 20, MaxPending: 1 << 20}, new(session.Upgrade))
 	far.acceptHandshake()
 	frame := string(wsproto.AppendMaskedFrame(nil, wsproto.OpText, []byte(strings.Repeat("x", 100_000)), [4]byte{1, 2, 3, 4}))
 	near.Says(frame[:50_000])
@@ -119,11 +119,11 @@ func TestLostBackendIsNoCleanCloseAfterAnUpgrade(t *testing.T) {
 			near.send(wsproto.OpClose, "\x03\xe8")
 			if upgrades {
 				next, p := newRig(t, o), new(passage)
-				about, ok := r.w.Keep(client, p)
+				about, ok := r.w.Snapshot(client, p)
 				if !ok {
 					t.Fatal("the client cannot go on")
 				}
-				looptest.Carried(t, about.What).(*websocket.KeptWebSocket).Continue(next.w, about, &session.Route{Service: next.s}, p)
+				looptest.Carried(t, about.What).(*websocket.WebSocketSnapshot).Continue(next.w, about, &session.Route{Service: next.s}, p)
 				far.Conn, near.Conn = p.Conns[0], p.Conns[1]
 			}
 			far.Handler.Closed(syscall.ECONNRESET)

@@ -45,32 +45,32 @@ func (f closeFrame) isCut() bool {
 }
 
 // isConfirmedBy reports whether frame, the close status of the backend connection, acknowledges the client's close.
-func (t *teardown) isConfirmedBy(far session.Dialed, frame closeFrame) bool {
+func (t *teardown) isConfirmedBy(backend session.Dialed, frame closeFrame) bool {
 	switch {
-	case t.p.confirmsAll(frame, far.Cause()):
+	case t.p.confirmsAll(frame, backend.Cause()):
 		return true
 	case t.stream != nil && !t.stream.awaitsReceipt():
-		return !t.stream.hasBackendFailed(far, frame)
+		return !t.stream.hasBackendFailed(backend, frame)
 	}
-	return frame.confirms(t.up.frame.code, far)
+	return frame.confirms(t.up.frame.code, backend)
 }
 
 // hasFailed reports whether the backend, which ended with frame, reported a server error or lost its connection. An EOF
 // without a Close frame is a failure only if messages to the backend may not have arrived.
-func hasFailed(far session.Dialed, frame closeFrame) bool {
+func hasFailed(backend session.Dialed, frame closeFrame) bool {
 	switch {
-	case isBytes(far):
-		return streamOf(far).Failure() == session.BrokenOff
-	case errors.Is(far.Cause(), io.ErrUnexpectedEOF):
-		return !frame.confirms(0, far)
+	case isBytes(backend):
+		return streamOf(backend).Failure() == session.BrokenOff
+	case errors.Is(backend.Cause(), io.ErrUnexpectedEOF):
+		return !frame.confirms(0, backend)
 	}
-	return far.Cause() != nil || outcomes.IsServerFault(uint16(frame.code))
+	return backend.Cause() != nil || outcomes.IsServerFault(uint16(frame.code))
 }
 
 // reportsFailure reports whether the backend's Close frame stands for a failure.
-func reportsFailure(far session.Channel, frame closeFrame) bool {
+func reportsFailure(backend session.Channel, frame closeFrame) bool {
 	if frame == backendLostFrame {
-		return websocket.HasReportedFailure(far)
+		return websocket.HasReportedFailure(backend)
 	}
 	return outcomes.IsServerFault(uint16(frame.code))
 }
@@ -79,21 +79,21 @@ func reportsFailure(far session.Channel, frame closeFrame) bool {
 // The same frame also reports a TCP backend's FIN.
 func (t *teardown) reportFailure(frame closeFrame) {
 	if p := t.p; p.isGateway && frame == backendLostFrame {
-		websocket.ReportFailure(p.near)
+		websocket.ReportFailure(p.client)
 	}
 }
 
 // markForced returns the Close frame to send to the backend after the client has closed with frame. If the gateway
 // forced the client out, 1000 becomes 1001 or gains a reason. A backend that is closing at the same moment would
 // mistake a plain 1000 for a confirmation of delivery.
-func (t *teardown) markForced(near session.Channel, frame closeFrame) closeFrame {
-	isDrained := session.IsDrained(near) && t.up.state == open
-	isRemovedInBacklog := t.up.state == failed && t.p.farPaused && frame.reason != session.KickReason
+func (t *teardown) markForced(client session.Channel, frame closeFrame) closeFrame {
+	isDrained := session.IsDrained(client) && t.up.state == open
+	isRemovedInBacklog := t.up.state == failed && t.p.backendPaused && frame.reason != session.KickReason
 	isForced := isDrained || isRemovedInBacklog
 	switch {
 	case frame.code == wsproto.CodeNormal && isForced && t.down.state == open:
 		frame.code = wsproto.CodeGoingAway
-	case frame == normalFrame && session.IsKicked(near) && near.IsIncomplete():
+	case frame == normalFrame && session.IsKicked(client) && client.IsIncomplete():
 		frame.reason = session.KickReason // The client has left it out of its answer, but the next gateway needs it.
 	}
 	return frame

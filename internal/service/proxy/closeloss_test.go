@@ -56,9 +56,9 @@ func TestClosingClientEndsWhenItsServiceChangesType(t *testing.T) {
 				session.Reassign(client, route, nil)
 			} else {
 				p := new(passage)
-				about, _ := r.w.Keep(client, p)
+				about, _ := r.w.Snapshot(client, p)
 				r = newWebSocketRig(t)
-				looptest.Carried(t, about.What).(*websocket.KeptWebSocket).Continue(r.w, about, route, p)
+				looptest.Carried(t, about.What).(*websocket.WebSocketSnapshot).Continue(r.w, about, route, p)
 				near.Conn = p.Conns[1]
 			}
 			wantCutAndCounted(t, near, r.w.Tally(route, session.WebSockets))

@@ -162,15 +162,15 @@ func TestEndKeepsItsCloseTimeoutAfterAnEarlyAnswer(t *testing.T) {
 
 func TestWorkloadSurvivesAnUpgrade(t *testing.T) {
 	const messages = 20
-	asRelease := func(workload time.Duration) func(*session.Kept, *websocket.KeptWebSocket) {
-		return func(client *session.Kept, backend *websocket.KeptWebSocket) {
+	asRelease := func(workload time.Duration) func(*session.Snapshot, *websocket.WebSocketSnapshot) {
+		return func(client *session.Snapshot, backend *websocket.WebSocketSnapshot) {
 			client.Done = session.Workload{}
 			backend.In, backend.Out, backend.Done, backend.Workload = session.Volume{}, session.Volume{}, session.Workload{}, workload
 		}
 	}
 	for name, tt := range map[string]struct {
 		idle            time.Duration
-		edit            func(client *session.Kept, backend *websocket.KeptWebSocket)
+		edit            func(client *session.Snapshot, backend *websocket.WebSocketSnapshot)
 		client, backend time.Duration // their extra time
 	}{
 		"just sent":     {client: 2 * time.Second, backend: 20 * time.Second},
@@ -191,10 +191,10 @@ func TestWorkloadSurvivesAnUpgrade(t *testing.T) {
 				r.l.Advance(tt.idle)
 
 				next, p := newWebSocketRig(t), new(passage)
-				about, _ := r.w.Keep(client, p)
-				kept := looptest.Carried(t, about.What).(*websocket.KeptWebSocket)
+				about, _ := r.w.Snapshot(client, p)
+				kept := looptest.Carried(t, about.What).(*websocket.WebSocketSnapshot)
 				if tt.edit != nil {
-					tt.edit(about, kept.Receiver.(*KeptPair).Far.(*websocket.KeptWebSocket))
+					tt.edit(about, kept.Receiver.(*PairSnapshot).Far.(*websocket.WebSocketSnapshot))
 				}
 				kept.Continue(next.w, about, &session.Route{Service: next.s}, p)
 				far.Conn, near.Conn = p.Conns[0], p.Conns[1]

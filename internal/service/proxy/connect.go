@@ -34,7 +34,7 @@ func (p *pair) isConnected() bool { return p.state == stateConnected }
 // busy backend only if that backend is known to start one. Otherwise it is hashed by its address.
 func (s *Service) requestOf(client netip.Addr, req *session.Request) (r upstream.Request) {
 	r = s.upstreams.RequestOf(client, req)
-	r.NewSession = r.NewSession && (s.followsSite() || s.o.Upstream.Sticky.IsSetIn101)
+	r.NewSession = r.NewSession && (s.followsHTTPProxy() || s.o.Upstream.Sticky.IsSetIn101)
 	r.Framed = true
 	return r
 }
@@ -105,9 +105,9 @@ func (p caller) Dial() {
 	p.state, p.began = stateDialing, clock()
 	p.logBackend(p.lease.LogEntry(0, nil))
 	if t.WebSocket != nil {
-		p.far = p.dialWebSocket(t.WebSocket, to)
+		p.backend = p.dialWebSocket(t.WebSocket, to)
 	} else {
-		p.far = session.DialStream(p.w, to, p.pair)
+		p.backend = session.DialStream(p.w, to, p.pair)
 	}
 }
 
@@ -118,7 +118,7 @@ func (p caller) MayRetry(err error) bool {
 	switch f := p.handover; {
 	case f != nil && f.unauthorized:
 		p.state = stateIdle
-		session.BackendEnded(p.near, nil)
+		session.BackendEnded(p.client, nil)
 		p.closeClient(wsproto.CodePolicyViolation, "the back end asks for another login")
 	case !p.mayResend():
 		p.attempt().Continue(err)
@@ -141,7 +141,7 @@ func (p caller) OnUnserved(err error) {
 		p.s.handovers.countClosed(timedOut)
 	}
 	p.onBackendLost(err, false)
-	if p.near == nil {
+	if p.client == nil {
 		p.release()
 	}
 }
@@ -149,8 +149,8 @@ func (p caller) OnUnserved(err error) {
 // forClient returns the dial parameters with the client's identity added for the backend t: a PROXY protocol header, or
 // the client's address for a tunnel.
 func (p *pair) forClient(t *Target, to session.DialInfo) session.DialInfo {
-	if p.head != nil {
-		to.Preamble = *p.head
+	if p.preamble != nil {
+		to.Preamble = *p.preamble
 	}
 	if t.Reversed {
 		to.Client = p.clientAddr()
@@ -160,8 +160,8 @@ func (p *pair) forClient(t *Target, to session.DialInfo) session.DialInfo {
 
 // clientAddr returns the client's remote address, or the zero value once the client has disconnected.
 func (p *pair) clientAddr() (addr netip.AddrPort) {
-	if p.near != nil {
-		return p.near.RemoteAddr()
+	if p.client != nil {
+		return p.client.RemoteAddr()
 	}
 	if p.handshake != nil {
 		return p.handshake.client
@@ -172,13 +172,13 @@ func (p *pair) clientAddr() (addr netip.AddrPort) {
 // abandonDial aborts the dial for a client that has left. The pool may instead take over the connection, to see whether
 // the backend still responds.
 func (p *pair) abandonDial() {
-	ws := websocket.Of(p.far)
+	ws := websocket.Of(p.backend)
 	if ws == nil || p.state != stateDialing || !ws.AwaitsResponse() || !p.lease.Admission().Abandon() {
-		p.far.Abort()
+		p.backend.Abort()
 		return
 	}
 	p.lease.Admission().Linger(ws.DetachHandshake())
-	p.far, p.state = nil, stateIdle
+	p.backend, p.state = nil, stateIdle
 	p.release()
 }
 
@@ -245,7 +245,7 @@ func (p *pair) countUnserved(err error) {
 
 // needsBackend reports whether the client, or what it has sent, still waits for a backend.
 func (p *pair) needsBackend() bool {
-	isWanted := p.near != nil || p.early != nil || p.awaitsResponse()
+	isWanted := p.client != nil || p.early != nil || p.awaitsResponse()
 	return !p.isCutOff() && isWanted
 }
 
@@ -296,6 +296,6 @@ func (p *pair) logBackend(u session.BackendUse) {
 	if p.awaitsResponse() {
 		p.handshake.backend.Add(u)
 	} else {
-		p.w.LogBackend(p.near, u)
+		p.w.LogBackend(p.client, u)
 	}
 }

@@ -221,7 +221,7 @@ func TestGatewayAnswersPingsThatNobodyElseCan(t *testing.T) {
 		far.want()
 	})
 	for name, u := range map[string]*session.Upgrade{
-		"extended handshake":  {Request: session.Request{Vendor: true}},
+		"extended handshake":  {Request: session.Request{Kaazing: true}},
 		"x-kaazing-ping-pong": {Extensions: wsx.Extensions{PingPong: true}},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -245,7 +245,7 @@ func TestClientWithoutControlFrames(t *testing.T) {
 	far.send(wsproto.OpPing, "p")
 	c.recv.Closed(c.recorder, wsproto.CodeNoStatus, nil)
 	far.want("pong:p", "close:\x03\xe8")
-	if to := c.recv.(*pair).PingPeer(c.recv.(*pair).far); to != nil || len(c.frames) > 0 {
+	if to := c.recv.(*pair).PingPeer(c.recv.(*pair).backend); to != nil || len(c.frames) > 0 {
 		t.Errorf("the client got %v, and is the peer for pings: %v", c.frames, to != nil)
 	}
 }

@@ -53,13 +53,13 @@ func TestWhoIsToBlameWithoutABackEnd(t *testing.T) {
 	r := newRig(t, Options{Targets: []Target{{Addrs: addrs("127.0.0.1:1")}}})
 	setDrained(r.s, 0, true)
 	r.open("").closedWith(t, wsproto.CodeTryAgainLater)
-	if f := r.s.Pool().Backends()[0].Figures(); !f.Up || f.Error != "" {
+	if f := r.s.Pool().Backends()[0].Summary(); !f.Up || f.Error != "" {
 		t.Errorf("drained: %+v", f)
 	}
 	r = newRig(t, Options{Targets: []Target{{Addrs: addrs()}, {Addrs: addrs()}}})
 	r.open("").closedWith(t, wsproto.CodeTryAgainLater)
 	for _, b := range r.s.Pool().Backends() {
-		if f := b.Figures(); f.Up || f.Error != outage.ErrUnknownName.Error() {
+		if f := b.Summary(); f.Up || f.Error != outage.ErrUnknownName.Error() {
 			t.Errorf("without an address: %+v", f)
 		}
 	}

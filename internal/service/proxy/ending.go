@@ -23,10 +23,10 @@ func (s *Service) isFailure(cause error) bool {
 
 // endingFor returns the close code and reason for a client whose backend connection ended with cause. connected says
 // that the backend had been reached. A KAAZING client library always gets 1000.
-func (s *Service) endingFor(cause error, connected, vendor bool) closeFrame {
+func (s *Service) endingFor(cause error, connected, isKaazing bool) closeFrame {
 	var fault *wsproto.CloseError
 	switch {
-	case vendor || s.o.Outage == mode.Never || !s.isFailure(cause):
+	case isKaazing || s.o.Outage == mode.Never || !s.isFailure(cause):
 		return closeFrame{code: wsproto.CodeNormal}
 	case outage.Exhausted(cause):
 		return closeFrame{wsproto.CodeTryAgainLater, "no connection to the back end is free"}
@@ -46,7 +46,7 @@ var backendLostFrame = closeFrame{wsproto.CodeServiceRestart, "back end lost"}
 // onBackendLost closes a client whose backend has ended without a Close frame, or could not be reached.
 func (p *pair) onBackendLost(cause error, connected bool) {
 	p.countLoss(cause, connected)
-	frame := p.s.endingFor(cause, connected, p.vendor)
+	frame := p.s.endingFor(cause, connected, p.isKaazing)
 	p.closeClient(frame.code, frame.reason)
 }
 
@@ -57,12 +57,12 @@ const minEmptyLifetime = time.Second
 // the backend's health.
 func (p *pair) countLoss(cause error, connected bool) {
 	if connected {
-		session.BackendEnded(p.near, cause)
+		session.BackendEnded(p.client, cause)
 	} else {
-		session.BackendEnded(p.near, &session.UnreachedError{Err: cause})
+		session.BackendEnded(p.client, &session.UnreachedError{Err: cause})
 		p.logBackend(upstream.Unserved(cause))
 	}
-	if p.near != nil && !p.isCutOff() && p.s.isFailure(cause) {
+	if p.client != nil && !p.isCutOff() && p.s.isFailure(cause) {
 		switch {
 		case !connected:
 			p.countUnserved(cause)
@@ -71,7 +71,7 @@ func (p *pair) countLoss(cause error, connected bool) {
 		default:
 			p.lease.Endpoint().Lost(cause, 1)
 		}
-		session.Because(p.near, session.ByFault)
+		session.Because(p.client, session.ByFault)
 	}
 }
 
@@ -102,7 +102,7 @@ func (p *pair) recordStart() {
 func (p *pair) recordEnd(code wsproto.Code, cause error) {
 	ticket := p.ticket
 	p.ticket = 0
-	if ticket == 0 || p.near == nil || p.hasClientClosed() || p.isCutOff() {
+	if ticket == 0 || p.client == nil || p.hasClientClosed() || p.isCutOff() {
 		return
 	}
 	if p.end.byteStream().isTLSShutdown(cause) {

@@ -46,7 +46,7 @@ func TestOutageCodes(t *testing.T) {
 				t.Run(fmt.Sprint(tt.name, ", outage ", o, ", vendor ", vendor), func(t *testing.T) {
 					r := newRig(t, Options{Outage: mode.Outage(o), Targets: []Target{{Addrs: addrs(backEnd), WebSocket: tt.dialing}}})
 					defer r.s.Stop()
-					c := r.openFor(&session.Request{Vendor: vendor})
+					c := r.openFor(&session.Request{Kaazing: vendor})
 					tt.end(r.last(1))
 					if vendor {
 						want = normal

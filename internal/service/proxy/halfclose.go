@@ -26,17 +26,17 @@ func streamOf(ch session.Channel) *session.Stream {
 }
 
 // passesFINs reports whether both the client and the backend speak TCP, so that a FIN is forwarded as a half-close.
-func (p *pair) passesFINs(far session.Channel) bool {
-	return isBytes(p.near) && isBytes(far) && !streamOf(p.near).AwaitsAnswer()
+func (p *pair) passesFINs(backend session.Channel) bool {
+	return isBytes(p.client) && isBytes(backend) && !streamOf(p.client).AwaitsAnswer()
 }
 
 // forwardClientFIN passes the client's FIN on, and reports whether the backend may go on sending.
 func (s *byteStream) forwardClientFIN() bool {
-	p, far := s.p, streamOf(s.p.far)
-	if far.HasEOF() {
+	p, backend := s.p, streamOf(s.p.backend)
+	if backend.HasEOF() {
 		return false
 	}
-	if p.isConnected() && !far.HalfClose() {
+	if p.isConnected() && !backend.HalfClose() {
 		return false
 	}
 	p.end.up.state = ending
@@ -46,23 +46,23 @@ func (s *byteStream) forwardClientFIN() bool {
 
 // forwardBackendFIN passes a TCP backend's FIN on, and reports whether the client may go on sending.
 func (p *pair) forwardBackendFIN() bool {
-	if !p.passesFINs(p.far) {
+	if !p.passesFINs(p.backend) {
 		return p.holdBackendFIN() || p.end.closeForBackendFIN()
 	}
-	near := streamOf(p.near)
+	client := streamOf(p.client)
 	if p.awaitsReset() { // The backend's slot is free; the pair stays only to see whether the client resets.
 		p.lease.Idle()
-		return near.HalfClose()
+		return client.HalfClose()
 	}
 	if !p.isConnected() || p.hasClientClosed() {
 		return false
 	}
-	if !near.HalfClose() {
+	if !client.HalfClose() {
 		return false
 	}
 	p.countLoss(io.EOF, true)
 	p.sawData = false
-	streamOf(p.far).SetTimeout(halfClosedIdleTimeout)
+	streamOf(p.backend).SetTimeout(halfClosedIdleTimeout)
 	return true
 }
 
@@ -70,7 +70,7 @@ func (p *pair) forwardBackendFIN() bool {
 // notice that its keepalive probes have failed while the backend is silent.
 func (p *pair) watchHalfClosedClient() {
 	if p.hasClientClosed() && p.isConnected() && !p.awaitsReset() {
-		streamOf(p.far).SetTimeout(halfClosedIdleTimeout)
+		streamOf(p.backend).SetTimeout(halfClosedIdleTimeout)
 	}
 }
 
@@ -80,9 +80,9 @@ func (p *pair) holdBackendFIN() bool {
 	if !p.hasControlFrames() {
 		return false
 	}
-	isBehind := p.nearPaused || session.IsBehind(p.far.Connection())
+	isBehind := p.clientPaused || session.IsBehind(p.backend.Connection())
 	if isBehind {
-		streamOf(p.far).SetTimeout(session.Tick)
+		streamOf(p.backend).SetTimeout(session.Tick)
 	}
 	return isBehind
 }
@@ -99,44 +99,44 @@ func (t *teardown) closeForBackendFIN() bool {
 	p.countLoss(io.EOF, true)
 	p.lease.Idle()
 	t.down = direction{ending, p.s.endingFor(io.EOF, true, false)}
-	p.near.CloseWrite(t.down.frame.code, t.down.frame.reason)
+	p.client.CloseWrite(t.down.frame.code, t.down.frame.reason)
 	return true
 }
 
 // Timeout handles the timer of the backend connection while one side is half-closed. It retries a delayed FIN, checks
 // whether the client has reset its connection, and closes a client that stays idle after the backend's FIN.
-func (p *pair) Timeout(far *session.Stream) {
-	switch near := streamOf(p.near); {
-	case near == nil && far.HasEOF():
-		far.EOF()
-	case near == nil:
+func (p *pair) Timeout(backend *session.Stream) {
+	switch client := streamOf(p.client); {
+	case client == nil && backend.HasEOF():
+		backend.EOF()
+	case client == nil:
 	case p.awaitsReset():
-		p.checkReset(near, far)
-	case p.hasClientClosed() && near.WasReset():
-		near.Abort()
-		far.Cut(true)
-	case !far.HasEOF():
+		p.checkReset(client, backend)
+	case p.hasClientClosed() && client.WasReset():
+		client.Abort()
+		backend.Cut(true)
+	case !backend.HasEOF():
 		p.watchHalfClosedClient()
-	case p.sawData || p.nearPaused || near.Connection().Sending():
+	case p.sawData || p.clientPaused || client.Connection().Sending():
 		p.sawData = false
-		far.SetTimeout(halfClosedIdleTimeout)
+		backend.SetTimeout(halfClosedIdleTimeout)
 	default:
 		p.closeClient(wsproto.CodeNormal, "")
 	}
 }
 
 // isHalfClosed reports whether the backend connection ended after a half-close, which does not count as a lost backend.
-func isHalfClosed(p *pair, far session.Dialed) bool {
-	if errors.Is(far.Cause(), io.EOF) {
+func isHalfClosed(p *pair, backend session.Dialed) bool {
+	if errors.Is(backend.Cause(), io.EOF) {
 		return p.hasClientClosed()
 	}
-	wasPassedOn := isBytes(p.near) || p.end.down.state != open
-	return wasPassedOn && isBytes(far) && far.Connection().HasEOF()
+	wasPassedOn := isBytes(p.client) || p.end.down.state != open
+	return wasPassedOn && isBytes(backend) && backend.Connection().HasEOF()
 }
 
 // isCutInMessage reports whether a WebSocket client disconnected in the middle of a message to a TCP backend. A FIN
 // would make the truncated message look complete.
-func isCutInMessage(near, far session.Channel) bool {
-	ws := websocket.Of(near)
-	return isBytes(far) && ws != nil && ws.IsReceiving()
+func isCutInMessage(client, backend session.Channel) bool {
+	ws := websocket.Of(client)
+	return isBytes(backend) && ws != nil && ws.IsReceiving()
 }

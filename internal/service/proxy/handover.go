@@ -104,7 +104,7 @@ func (p *pair) tryHandover(code wsproto.Code, reason []byte, cause error) bool {
 	info := parseCloseInfo(code, reason, cause)
 	// Once the client has left, all that matters is messages that the backend says it has not processed. A Close frame
 	// with the client's own code is its echo (RFC 6455 §5.5.1).
-	hasLeft := p.near == nil || p.hasClientClosed()
+	hasLeft := p.client == nil || p.hasClientClosed()
 	if hasLeft {
 		isEcho := code == p.teardown().up.frame.code
 		if isEcho || !info.hasCount {
@@ -137,14 +137,14 @@ func (p *pair) tryHandover(code wsproto.Code, reason []byte, cause error) bool {
 		return false
 	case f.hops >= maxHops:
 		s.handovers.countClosed(tooManyHops)
-	case f.midMessage && p.near != nil, !complete, !isHeaderValue(f.token):
+	case f.midMessage && p.client != nil, !complete, !isHeaderValue(f.token):
 		s.handovers.countClosed(notReplayable)
 	default:
 		s.handovers.countBegun(p.lease.Backend().BackendState, replayed)
 		f.reset()
 		f.moved, f.waitingSince = true, now
-		p.early, p.sawData, p.farPaused = replay, false, false
-		p.w.SetHolding(p, p.near == nil)
+		p.early, p.sawData, p.backendPaused = replay, false, false
+		p.w.SetHolding(p, p.client == nil)
 		p.lease.Release()
 		p.lease = s.upstreams.NewLease(p.lease.Request())
 		p.setClientPaused(replay != nil && len(replay.B) > s.o.MaxPending)
@@ -157,13 +157,13 @@ func (p *pair) tryHandover(code wsproto.Code, reason []byte, cause error) bool {
 
 func (p *pair) setClientPaused(paused bool) {
 	switch {
-	case p.near == nil:
-	case paused && !p.nearPaused:
-		p.near.Pause()
-	case !paused && p.nearPaused:
-		p.near.Resume()
+	case p.client == nil:
+	case paused && !p.clientPaused:
+		p.client.Pause()
+	case !paused && p.clientPaused:
+		p.client.Resume()
 	}
-	p.nearPaused = paused
+	p.clientPaused = paused
 }
 
 func isHeaderValue(token []byte) bool {

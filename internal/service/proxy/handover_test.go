@@ -50,7 +50,7 @@ func newCrew(t *testing.T, n int, o Options) *crew {
 		})
 	}
 	if o.Wait == 0 {
-		o.Wait, o.Memory = 30*time.Second, 64<<10
+		o.Wait, o.ReplayBytes = 30*time.Second, 64<<10
 	}
 	c.rig, c.o = newRig(t, o), o
 	c.s.Start()

@@ -102,7 +102,7 @@ func (s *HandoverStats) logBatch() {
 	defer s.mu.Unlock()
 	b := &s.batch
 	for from, n := range b.begun {
-		s.log.Info("back end hands over", "backend", from.Figures().URI, "clients", n)
+		s.log.Info("back end hands over", "backend", from.Summary().URI, "clients", n)
 	}
 	s.timer, b.begun = nil, nil
 	if b.results == [numResults]int{} {

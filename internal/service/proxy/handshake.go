@@ -46,11 +46,11 @@ func (s *Service) ForwardHandshake(w *session.Worker, r *session.Request, respon
 	client := r.Client.RemoteAddr()
 	q := &handshake{clientRequest: s.clientRequestOf(client, r), protocols: r.Protocols, client: client, respond: respond, forwards: s.o.Forwarding.Client}
 	q.since = clock()
-	if !r.Asked.IsZero() {
-		q.since -= max(time.Since(r.Asked), 0)
+	if !r.WaitingSince.IsZero() {
+		q.since -= max(time.Since(r.WaitingSince), 0)
 	}
-	if s.followsSite() {
-		q.rewrite = s.o.Site.ResponseRewriter(w, r)
+	if s.followsHTTPProxy() {
+		q.rewrite = s.o.HTTPProxy.ResponseRewriter(w, r)
 	}
 	p := &pair{s: s, w: w, deflate: r.Deflate, handshake: q}
 	if !s.hasHandshakes {
@@ -62,12 +62,12 @@ func (s *Service) ForwardHandshake(w *session.Worker, r *session.Request, respon
 		w.Loop.After(subprotocolTimeout, p.acceptFirstProtocol)
 	}
 	p.init(q.client, r)
-	if s.o.Head == nil {
+	if s.o.Preamble == nil {
 		p.dial()
 		return p.cancelHandshake
 	}
-	if head := s.o.Head(q.client, r); head != nil {
-		p.head = &head
+	if head := s.o.Preamble(q.client, r); head != nil {
+		p.preamble = &head
 		p.dial()
 	} else {
 		p.respondLater(&session.HandshakeResponse{Status: http.StatusForbidden})
@@ -116,13 +116,13 @@ func (h *handshake) accept(p *pair) {
 
 // cancelHandshake abandons the handshake of a client that has left or has been rejected.
 func (p *pair) cancelHandshake() {
-	if p.near == nil && p.awaitsResponse() {
+	if p.client == nil && p.awaitsResponse() {
 		p.recordDeparture()
 	}
 	p.handshake = nil
 	switch {
-	case p.near != nil:
-	case p.far != nil:
+	case p.client != nil:
+	case p.backend != nil:
 		if p.state == stateDialing && !p.s.ownsPool() {
 			p.lease.Endpoint().Abandoned(clock() - p.began)
 		}
@@ -238,7 +238,7 @@ func appendAffinityCookie(fields []http1.Field, f http1.Field, lease *upstream.L
 func (p *pair) respond() (begins bool) {
 	respond := p.handshake.respond
 	p.handshake.respond = nil
-	p.handshake.response.Backend, p.handshake.response.Deflate = p.handshake.backend, websocket.Deflates(p.far)
+	p.handshake.response.Backend, p.handshake.response.Deflate = p.handshake.backend, websocket.Deflates(p.backend)
 	respond(p.handshake.response)
 	begins = p.handshake == nil
 	p.handshake = nil
@@ -296,14 +296,14 @@ func (p *pair) begin(ch session.Channel, o *session.Request) {
 	if p.handshake != nil {
 		p.w.LogBackend(ch, p.handshake.backend)
 	}
-	p.near, p.vendor, p.protocol, p.deflate, p.handshake = ch, o.Vendor, o.Protocol, o.Deflate, nil
+	p.client, p.isKaazing, p.protocol, p.deflate, p.handshake = ch, o.Kaazing, o.Protocol, o.Deflate, nil
 	ch.SetHighWater(p.s.o.MaxPending)
 	switch {
 	case p.state == stateQueued: // The client keeps waiting for a backend.
-	case p.far == nil:
+	case p.backend == nil:
 		p.onBackendLost(p.lease.Err(), p.isConnected())
 	case p.isConnected():
-		session.Serves(p.far, ch)
+		session.Serves(p.backend, ch)
 		p.passDeflated(ch)
 	}
 }

@@ -57,7 +57,7 @@ func TestNextBackEndIsAsked(t *testing.T) {
 	if got := a.answer; got == nil || got.Status != 401 || got.Reason != "Who are you" || len(got.Fields) != 1 || string(got.Body) != "log in" {
 		t.Errorf("the client is told %+v", got)
 	}
-	if f := a.s.Pool().Backends()[1].Figures(); !f.Up || f.Connections != 0 {
+	if f := a.s.Pool().Backends()[1].Summary(); !f.Up || f.Connections != 0 {
 		t.Errorf("the back end that answers is said to be %+v", f)
 	}
 }
@@ -135,7 +135,7 @@ func TestTarget(t *testing.T) {
 		{"/socket.io/", "", "EIO=4", "/socket.io/?EIO=4"}, {"/socket.io/", "x%2Fy", "", "/socket.io/x%2Fy"}, {"/chat", "x", "", "/chat/x"},
 		{"/a?b=1", ";v=2", "c", "/a;v=2?b=1&c"}, {"/a?b=1", "", "", "/a?b=1"},
 	} {
-		if got := (&clientRequest{below: tt.below, query: tt.query}).target(tt.connect); got != tt.want {
+		if got := (&clientRequest{subpath: tt.below, query: tt.query}).target(tt.connect); got != tt.want {
 			t.Errorf("%q below %q with %q is %q, want %q", tt.below, tt.connect, tt.query, got, tt.want)
 		}
 	}

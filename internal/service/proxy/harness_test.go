@@ -35,7 +35,7 @@ func (r *recorder) SendFrame(f *wsproto.Frame) {
 	r.out = append(r.out, f.Data...)
 }
 func (r *recorder) SendShared(*session.Shared) {}
-func (r *recorder) Over() bool                 { return r.over }
+func (r *recorder) Congested() bool            { return r.over }
 func (r *recorder) SetHighWater(n int)         { r.high = n }
 func (r *recorder) Pause()                     { r.paused = true }
 func (r *recorder) Resume()                    { r.paused = false }
@@ -173,7 +173,7 @@ func (c *client) closedWith(t *testing.T, code wsproto.Code) {
 // failures is the number of connects that failed.
 func failures(s *Service) (n int) {
 	for _, b := range s.Pool().Backends() {
-		for i, k := range b.Figures().Connects {
+		for i, k := range b.Summary().Connects {
 			if i != int(outage.OK) {
 				n += int(k)
 			}

@@ -23,7 +23,7 @@ func TestHead(t *testing.T) {
 	}
 	for _, target := range []Target{{Addrs: addrs(backEnd)}, {Addrs: addrs(backEnd), WebSocket: &session.Dialing{Host: backEnd, Target: "/"}}} {
 		for _, strategy := range []mode.Strategy{mode.Immediate, mode.Deferred} {
-			r := newRig(t, Options{Head: head, Strategy: strategy, Targets: []Target{target, target}})
+			r := newRig(t, Options{Preamble: head, Strategy: strategy, Targets: []Target{target, target}})
 			for i, user := range []string{"joe", "ann"} {
 				c := r.openFor(&session.Request{Principal: user})
 				c.text("hi")
@@ -63,13 +63,13 @@ func TestReloadTogglesHead(t *testing.T) {
 				synctest.Test(t, func(t *testing.T) {
 					o, want := Options{Handover: mode.OnRestart, Strategy: strategy}, "<127.0.0.9:5000>GET "
 					if !enable {
-						o.Head, want = addressHead, "GET "
+						o.Preamble, want = addressHead, "GET "
 					}
 					r := newCrew(t, 2, o)
 					c := r.open("")
 					r.pass(20 * time.Millisecond)
-					if r.o.Head = nil; enable {
-						r.o.Head = addressHead
+					if r.o.Preamble = nil; enable {
+						r.o.Preamble = addressHead
 					}
 					reload(r, c)
 					if strategy == mode.Deferred {
@@ -95,7 +95,7 @@ func TestReloadEnablesHeadForDepartedClient(t *testing.T) {
 	c := r.open("")
 	c.text("bye")
 	c.ends(wsproto.CodeNormal)
-	r, _ = r.reload(Options{Head: addressHead})
+	r, _ = r.reload(Options{Preamble: addressHead})
 	far := r.last(1)
 	if far.Connect(); far.Text() != "<0.0.0.0:0>bye" {
 		t.Errorf("the backend got %q", far.Text())
@@ -103,7 +103,7 @@ func TestReloadEnablesHeadForDepartedClient(t *testing.T) {
 }
 
 func TestReloadClosesClientWithoutHead(t *testing.T) {
-	o := Options{Strategy: mode.Deferred, Head: func(netip.AddrPort, *session.Request) []byte { return nil }}
+	o := Options{Strategy: mode.Deferred, Preamble: func(netip.AddrPort, *session.Request) []byte { return nil }}
 	r := newRig(t, Options{Strategy: mode.Deferred})
 	adopted, continued := r.open(""), r.open("")
 	New(o).Adopt(adopted.recorder, adopted.recv)

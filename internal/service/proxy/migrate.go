@@ -30,11 +30,11 @@ func (s *Service) Adopt(ch session.Channel, old session.Receiver) session.Receiv
 		return p
 	}
 	switch {
-	case p.far != nil:
+	case p.backend != nil:
 		d, to := p.dialingTo(p.lease.URI())
-		p.far.Rehome(p, d, to)
-		session.ReassignBackend(p.far, ch)
-		p.far.SetHighWater(s.o.MaxPending)
+		p.backend.Rehome(p, d, to)
+		session.ReassignBackend(p.backend, ch)
+		p.backend.SetHighWater(s.o.MaxPending)
 	case p.state == stateQueued && !p.lease.Admission().IsWaiting():
 		p.attempt().Wait()
 	}
@@ -69,7 +69,7 @@ func (p *pair) moveTo(s *Service) bool {
 		p.lease.AllowDown()
 	}
 	switch {
-	case !p.updateHead(p.near):
+	case !p.updatePreamble(p.client):
 		p.reject(wsproto.CodePolicyViolation, http.StatusForbidden)
 	case p.awaitsResponse() && !s.CanForwardHandshake() && (p.handshake.forwards || p.handshake.protocols != nil):
 		p.reject(wsproto.CodeServiceRestart, http.StatusServiceUnavailable)
@@ -81,7 +81,7 @@ func (p *pair) moveTo(s *Service) bool {
 
 // reject ends a client that its new service cannot serve: with status during its handshake, and with code afterwards.
 func (p *pair) reject(code wsproto.Code, status int) {
-	if p.far == nil {
+	if p.backend == nil {
 		p.state = stateIdle
 		p.release()
 	}
@@ -92,13 +92,13 @@ func (p *pair) reject(code wsproto.Code, status int) {
 	p.closeClient(code, "")
 }
 
-// updateHead adds or drops the connection preamble after a reload has toggled [Options.Head]. It reports false if Head
+// updatePreamble adds or drops the connection preamble after a reload has toggled [Options.Preamble]. It reports false if Head
 // refuses the client. ch is nil for a client that is still in its handshake, or has left.
-func (p *pair) updateHead(ch session.Channel) bool {
+func (p *pair) updatePreamble(ch session.Channel) bool {
 	switch {
-	case p.s.o.Head == nil:
-		p.head = nil
-	case p.head == nil:
+	case p.s.o.Preamble == nil:
+		p.preamble = nil
+	case p.preamble == nil:
 		client := netip.AddrPortFrom(netip.IPv4Unspecified(), 0)
 		if ch != nil {
 			client = ch.RemoteAddr()
@@ -106,11 +106,11 @@ func (p *pair) updateHead(ch session.Channel) bool {
 			client = p.handshake.client
 		}
 		user, _ := session.LoginOf(ch)
-		head := p.s.o.Head(client, &session.Request{Principal: user})
+		head := p.s.o.Preamble(client, &session.Request{Principal: user})
 		if head == nil {
 			return false
 		}
-		p.head = &head
+		p.preamble = &head
 	}
 	return true
 }
@@ -132,10 +132,10 @@ func (p *pair) dialingTo(uri string) (d *session.Dialing, to session.DialInfo) {
 // resume applies the current service's limits to the client ch after a configuration reload or a binary upgrade.
 func (p *pair) resume(ch session.Channel) {
 	ch.SetHighWater(p.s.o.MaxPending)
-	if p.far != nil && p.isConnected() {
+	if p.backend != nil && p.isConnected() {
 		p.passDeflated(ch)
 	}
-	if p.nearPaused || p.farPaused {
+	if p.clientPaused || p.backendPaused {
 		p.w.Loop.Post(p.unpause)
 	}
 }

@@ -16,28 +16,28 @@ import (
 // A pair is a proxied session: one client connection and its backend connection. It receives the events of both, which run
 // on the same event loop.
 type pair struct {
-	s          *Service
-	w          *session.Worker
-	near       session.Channel // This is the client connection, or nil once it has ended.
-	far        session.Dialed  // This is the backend connection, or nil while there is none.
-	early      *buffers.Buffer // early buffers what the client sends before the backend is connected.
-	protocol   string
-	head       *[]byte    // head is the connection preamble from [Options.Head], or nil.
-	handshake  *handshake // handshake holds a forwarded request until a backend accepts it. Otherwise it is nil.
-	handover   *handover  // handover is the state for moving the client to another backend, or nil if kz:handover is off.
-	lease      upstream.Lease
-	began      time.Duration // began is when the dial started or, once connected, when it finished, by [clock].
-	end        *teardown     // end tracks the closing of both connections. It is nil until a close begins, unless the client speaks TCP.
-	state      backendState
-	sends      uint8 // sends counts the handshakes that reached a backend and failed, up to 2; see mayResend.
-	vendor     bool  // The client uses a library of KAAZING Gateway.
-	isGateway  bool  // The client is another gateway, according to its User-Agent.
-	sawData    bool  // Either side has sent data.
-	nearPaused bool  // Reading from the client is paused.
-	farPaused  bool  // Reading from the backend is paused.
-	deflate    bool  // The client has negotiated compression, so the backend is offered it too.
-	hasWaited  bool  // The client has been queued, and has had no reply since.
-	hasGivenUp bool  // The client has probably left while it was queued.
+	s             *Service
+	w             *session.Worker
+	client        session.Channel // This is the client connection, or nil once it has ended.
+	backend       session.Dialed  // This is the backend connection, or nil while there is none.
+	early         *buffers.Buffer // early buffers what the client sends before the backend is connected.
+	protocol      string
+	preamble      *[]byte    // preamble is the connection preamble from [Options.Preamble], or nil.
+	handshake     *handshake // handshake holds a forwarded request until a backend accepts it. Otherwise it is nil.
+	handover      *handover  // handover is the state for moving the client to another backend, or nil if kz:handover is off.
+	lease         upstream.Lease
+	began         time.Duration // began is when the dial started or, once connected, when it finished, by [clock].
+	end           *teardown     // end tracks the closing of both connections. It is nil until a close begins, unless the client speaks TCP.
+	state         backendState
+	sends         uint8 // sends counts the handshakes that reached a backend and failed, up to 2; see mayResend.
+	isKaazing     bool  // The client uses a library of KAAZING Gateway.
+	isGateway     bool  // The client is another gateway, according to its User-Agent.
+	sawData       bool  // Either side has sent data.
+	clientPaused  bool  // Reading from the client is paused.
+	backendPaused bool  // Reading from the backend is paused.
+	deflate       bool  // The client has negotiated compression, so the backend is offered it too.
+	hasWaited     bool  // The client has been queued, and has had no reply since.
+	hasGivenUp    bool  // The client has probably left while it was queued.
 
 	isUnvouched bool // Another member relays the client without vouching for its address. Only a balanced service sets it.
 
@@ -52,7 +52,7 @@ func (p *pair) Pair() session.Pair { return p }
 // the client has sent meanwhile.
 func (p *pair) Connected(session.Channel) {
 	if p.state == stateRedialing {
-		p.far.Abort()
+		p.backend.Abort()
 		return
 	}
 	p.sends = 0
@@ -65,54 +65,54 @@ func (p *pair) Connected(session.Channel) {
 	if p.handover != nil {
 		p.handover.onConnected(p.s)
 	}
-	p.far.SetHighWater(p.s.o.MaxPending)
+	p.backend.SetHighWater(p.s.o.MaxPending)
 	if p.awaitsResponse() {
 		p.handshake.accept(p)
 		hasBegun := p.respond()
 		if !hasBegun {
-			p.far.Abort()
+			p.backend.Abort()
 		}
 		return
 	}
 	p.handshake = nil
-	if p.near != nil {
-		session.Serves(p.far, p.near)
-		p.passDeflated(p.near)
+	if p.client != nil {
+		session.Serves(p.backend, p.client)
+		p.passDeflated(p.client)
 	}
 	if p.early != nil {
 		p.forwardEarly()
 	}
-	if p.near == nil || p.hasClientClosed() {
+	if p.client == nil || p.hasClientClosed() {
 		p.teardown().closeBackend()
 	}
-	if p.near != nil && p.far != nil && !p.far.Over() {
-		p.near.Resume()
-		p.nearPaused = false
+	if p.client != nil && p.backend != nil && !p.backend.Congested() {
+		p.client.Resume()
+		p.clientPaused = false
 	}
 }
 
 // passDeflated lets the client's compressed messages reach the backend as they are. Those that a handover may replay are
 // inflated, because the next backend might not agree to compression.
-func (p *pair) passDeflated(near session.Channel) {
+func (p *pair) passDeflated(client session.Channel) {
 	if p.handover == nil {
-		websocket.PassDeflated(near, p.far)
+		websocket.PassDeflated(client, p.backend)
 	}
 }
 
 // adopt uses the pre-opened connection r as the session's backend connection. Any greeting that the backend has already
 // sent goes to the client first.
-func (p *pair) adopt(r *spare) {
-	p.far, p.state, p.lease = r.ch, stateConnected, r.lease
+func (p *pair) adopt(r *idleConn) {
+	p.backend, p.state, p.lease = r.ch, stateConnected, r.lease
 	r.ch.SetHighWater(p.s.o.MaxPending)
 	r.ch.Rehome(p, nil, session.DialInfo{})
 	p.began = clock()
 	p.recordStart()
 	p.logBackend(p.lease.LogEntry(0, nil))
-	session.Serves(p.far, p.near)
+	session.Serves(p.backend, p.client)
 	if n := len(r.greeting); n > 0 {
 		p.Frame(r.ch, &wsproto.Frame{Op: wsproto.OpBinary, Fin: true, Len: int64(n), Data: r.greeting})
 	}
-	if !p.farPaused {
+	if !p.backendPaused {
 		r.ch.Resume()
 	}
 }
@@ -123,27 +123,27 @@ func (p *pair) Frame(ch session.Channel, f *wsproto.Frame) {
 	if s := p.end.byteStream(); s != nil {
 		s.count(ch, len(f.Data), f.Data)
 	}
-	if ch == p.near {
+	if ch == p.client {
 		p.fromClient(f)
 		return
 	}
 	if p.hasWaited && p.isConnected() {
 		p.noteReply()
 	}
-	if p.near == nil || !p.isConnected() { // An aborted backend still delivers the rest of its read.
+	if p.client == nil || !p.isConnected() { // An aborted backend still delivers the rest of its read.
 		return
 	}
 	if p.handover != nil {
 		p.handover.midMessage = !f.Last()
 	}
-	p.near.SendFrame(f)
-	p.pauseFarIfOver()
+	p.client.SendFrame(f)
+	p.pauseBackendIfCongested()
 }
 
-func (p *pair) pauseFarIfOver() {
-	if !p.farPaused && p.near != nil && p.near.Over() { // The end of a frame may have completed the closing handshake.
-		p.farPaused = true
-		p.far.Pause()
+func (p *pair) pauseBackendIfCongested() {
+	if !p.backendPaused && p.client != nil && p.client.Congested() { // The end of a frame may have completed the closing handshake.
+		p.backendPaused = true
+		p.backend.Pause()
 	}
 }
 
@@ -158,20 +158,20 @@ func (p *pair) fromClient(f *wsproto.Frame) {
 	if p.handover != nil {
 		p.recordForReplay(f)
 	}
-	websocket.Forward(p.far, f)
-	p.pauseNearIfOver()
+	websocket.Forward(p.backend, f)
+	p.pauseClientIfCongested()
 }
 
 // CanForwardMasked reports whether frames read on from go straight to the backend, so that they need not be unmasked first.
 // It must agree with fromClient.
 func (p *pair) CanForwardMasked(from session.Channel) bool {
-	return from == p.near && p.isConnected() && p.handover == nil
+	return from == p.client && p.isConnected() && p.handover == nil
 }
 
-func (p *pair) pauseNearIfOver() {
-	if !p.nearPaused && p.far != nil && p.far.Over() {
-		p.nearPaused = true
-		p.near.Pause()
+func (p *pair) pauseClientIfCongested() {
+	if !p.clientPaused && p.backend != nil && p.backend.Congested() {
+		p.clientPaused = true
+		p.client.Pause()
 	}
 }
 
@@ -187,19 +187,19 @@ func (p *pair) bufferEarly(f *wsproto.Frame) {
 	}
 	most := maxEarly + p.s.o.MaxMessage
 	if p.handover != nil {
-		most += max(2*p.s.o.Memory, p.s.o.MaxPending) // Leave room for the replayed messages, or for what is read before the client is paused.
+		most += max(2*p.s.o.ReplayBytes, p.s.o.MaxPending) // Leave room for the replayed messages, or for what is read before the client is paused.
 	}
 	if len(p.early.B)+len(f.Data) > most {
-		session.RecordLimitExceeded(p.near, session.ErrTooMuchEarly)
+		session.RecordLimitExceeded(p.client, session.ErrTooMuchEarly)
 		p.closeClient(wsproto.CodeTooBig, "")
 		return
 	}
 	p.early, p.earlyAt = replay.AppendRecord(p.early, f), clockMillis()
-	if !p.nearPaused && !p.readsEarly() {
-		p.nearPaused = true
-		p.near.Pause()
+	if !p.clientPaused && !p.readsEarly() {
+		p.clientPaused = true
+		p.client.Pause()
 	}
-	if p.far == nil && p.state != stateQueued {
+	if p.backend == nil && p.state != stateQueued {
 		if p.handover != nil { // With a deferred dial, the wait starts at the client's first message.
 			p.handover.waitingSince = clock()
 		}
@@ -212,7 +212,7 @@ func (p *pair) forwardEarly() {
 		if p.handover != nil {
 			p.recordForReplay(f)
 		}
-		p.far.SendFrame(f)
+		p.backend.SendFrame(f)
 	})
 	p.dropEarly()
 }
@@ -227,22 +227,22 @@ func (p *pair) dropEarly() {
 
 // Drained resumes reading from the other side, now that the send queue of ch has room again.
 func (p *pair) Drained(ch session.Channel) {
-	if ch == p.near {
-		if p.farPaused && p.far != nil {
-			p.farPaused = false
-			p.far.Resume()
+	if ch == p.client {
+		if p.backendPaused && p.backend != nil {
+			p.backendPaused = false
+			p.backend.Resume()
 		}
 		return
 	}
-	if p.nearPaused && p.isConnected() && p.near != nil {
-		p.nearPaused = false
-		p.near.Resume()
+	if p.clientPaused && p.isConnected() && p.client != nil {
+		p.clientPaused = false
+		p.client.Resume()
 	}
 }
 
 // Closed handles the end of ch, the client or the backend connection. It closes the other side, or tries another backend.
 func (p *pair) Closed(ch session.Channel, code wsproto.Code, reason []byte) {
-	if ch != p.near {
+	if ch != p.client {
 		p.backendClosed(code, reason)
 		return
 	}
@@ -252,16 +252,16 @@ func (p *pair) Closed(ch session.Channel, code wsproto.Code, reason []byte) {
 	frame := closeFrame{p.codeForBackend(code), string(reason)}
 	p.noteClosed()
 	p.recordDeparture()
-	p.near = nil
+	p.client = nil
 	p.teardown().onClientClosed(ch, frame)
 }
 
 // backendClosed handles the end of the backend connection. It tries another backend if it can, and otherwise closes
 // the client.
 func (p *pair) backendClosed(code wsproto.Code, reason []byte) {
-	far, cause := p.far, p.far.Cause()
-	p.far = nil
-	p.countSend(far)
+	backend, cause := p.backend, p.backend.Cause()
+	p.backend = nil
+	p.countSend(backend)
 	p.recordEnd(code, cause)
 	isHandedOver := p.isConnected() && p.tryHandover(code, reason, cause)
 	switch {
@@ -269,15 +269,15 @@ func (p *pair) backendClosed(code wsproto.Code, reason []byte) {
 		return
 	case p.isConnected():
 		p.lease.Release()
-		p.teardown().onBackendClosed(far, closeFrame{code, string(reason)})
+		p.teardown().onBackendClosed(backend, closeFrame{code, string(reason)})
 	case p.awaitsResponse() && p.handshake.response != nil:
 		p.onRejected()
-	case p.isFailedHandshake(far):
-		p.onFailedHandshake(causeOf(far))
+	case p.isFailedHandshake(backend):
+		p.onFailedHandshake(causeOf(backend))
 	default:
-		p.onDialError(causeOf(far))
+		p.onDialError(causeOf(backend))
 	}
-	if p.near == nil && p.far == nil && p.state != stateQueued {
+	if p.client == nil && p.backend == nil && p.state != stateQueued {
 		p.release()
 	}
 }
@@ -288,13 +288,13 @@ func (p *pair) release() {
 	if p.handover != nil {
 		p.handover.Truncate()
 	}
-	p.s.forget(p)
+	p.s.untrackOrphan(p)
 }
 
 // hasControlFrames reports whether the client uses standard WebSocket pings and close codes. KAAZING's client libraries do
 // not.
 func (p *pair) hasControlFrames() bool {
-	return p.near != nil && p.near.Kind().HasControlFrames() && !p.vendor
+	return p.client != nil && p.client.Kind().HasControlFrames() && !p.isKaazing
 }
 
 // PingPeer returns the side opposite from, to which pings and pongs are forwarded, or nil if they cannot be forwarded now.
@@ -302,10 +302,10 @@ func (p *pair) PingPeer(from session.Channel) session.Channel {
 	if !p.isConnected() || p.isCutOff() || !p.hasControlFrames() {
 		return nil
 	}
-	if from == p.near {
-		return p.far
+	if from == p.client {
+		return p.backend
 	}
-	return p.near
+	return p.client
 }
 
 // Forwarded applies backpressure after a control frame or spliced bytes: it pauses from if the other side's send queue is
@@ -313,11 +313,11 @@ func (p *pair) PingPeer(from session.Channel) session.Channel {
 func (p *pair) Forwarded(from session.Channel) {
 	p.sawData = p.sawData || from.Kind() == session.KindBytes
 	switch {
-	case p.near == nil || p.far == nil || !p.isConnected():
-	case from == p.near:
-		p.pauseNearIfOver()
+	case p.client == nil || p.backend == nil || !p.isConnected():
+	case from == p.client:
+		p.pauseClientIfCongested()
 	default:
-		p.pauseFarIfOver()
+		p.pauseBackendIfCongested()
 	}
 }
 
@@ -342,12 +342,12 @@ func (p *pair) codeForBackend(code wsproto.Code) wsproto.Code {
 // Destination returns the opposite TCP stream, to which the input of from may be spliced in the kernel. It returns nil if
 // there is none, or if the bytes must be recorded for replay to another backend.
 func (p *pair) Destination(from *session.Stream) *session.Stream {
-	near, far := streamOf(p.near), streamOf(p.far)
+	client, backend := streamOf(p.client), streamOf(p.backend)
 	switch {
-	case near == nil || far == nil || !p.isConnected() || p.isCutOff() || p.handover != nil:
+	case client == nil || backend == nil || !p.isConnected() || p.isCutOff() || p.handover != nil:
 		return nil
-	case from == near:
-		return far
+	case from == client:
+		return backend
 	}
-	return near
+	return client
 }

@@ -264,7 +264,7 @@ func TestBackEndEnds(t *testing.T) {
 		r := newRig(t, Options{})
 		c, far := r.joined()
 		far.Says("last words")
-		c.recv.(*pair).near.Pause()
+		c.recv.(*pair).client.Pause()
 		end(far)
 		if string(c.out) != "last words" {
 			t.Errorf("%s: client heard %q", name, c.out)

@@ -14,12 +14,12 @@ import (
 // A pool holds one event loop's backend connections that have no client: pre-opened ones, and those that still deliver the
 // data of a client that has disconnected.
 type pool struct {
-	ready   []*spare
+	ready   []*idleConn
 	dialing int
 	retry   bool // A refill is scheduled.
 	stopped bool // No more connections are opened in advance.
 
-	leaving   map[*pair]struct{} // leaving has the pairs whose clients have left. It is allocated on first use.
+	orphans   map[*pair]struct{} // orphans has the pairs whose clients have left. It is allocated on first use.
 	replaying []*pair            // replaying has the pairs whose replay buffers are not empty.
 }
 
@@ -39,7 +39,7 @@ func (s *Service) postToPools(job func(*session.Worker)) {
 // take gives the session p a pre-opened backend connection, or dials if none is idle, and then refills the pool. Only raw
 // streams are pre-opened, because a WebSocket handshake needs the client's subprotocol.
 func (s *Service) take(p *pair) {
-	w := p.near.Worker()
+	w := p.client.Worker()
 	q := &s.pools[w.Index]
 	if n := len(q.ready); n > 0 {
 		r := q.ready[n-1]
@@ -76,7 +76,7 @@ func (s *Service) refill(w *session.Worker) {
 		return
 	}
 	for len(q.ready)+q.dialing < want {
-		r := &spare{s: s, w: w, lease: s.upstreams.NewLease(upstream.Request{Framed: true})}
+		r := &idleConn{s: s, w: w, lease: s.upstreams.NewLease(upstream.Request{Framed: true})}
 		q.dialing++
 		r.attempt().Start()
 		if r.unserved {
@@ -88,13 +88,13 @@ func (s *Service) refill(w *session.Worker) {
 // empty closes the pre-opened backend connections of the event loop of w, and stops opening more.
 func (s *Service) empty(w *session.Worker) {
 	s.pools[w.Index].stopped = true
-	for _, r := range s.takeSpares(w.Index) {
+	for _, r := range s.takeIdleConns(w.Index) {
 		r.ch.Close(wsproto.CodeNormal, "")
 	}
 }
 
-// takeSpares removes and returns all pre-opened connections in the pool of a loop.
-func (s *Service) takeSpares(loop int) []*spare {
+// takeIdleConns removes and returns all pre-opened connections in the pool of a loop.
+func (s *Service) takeIdleConns(loop int) []*idleConn {
 	q := &s.pools[loop]
 	list := q.ready
 	q.ready = nil
@@ -102,9 +102,9 @@ func (s *Service) takeSpares(loop int) []*spare {
 	return list
 }
 
-// addSpare adds a pre-opened connection to the pool of its loop. It closes the connection instead if s pre-opens none,
+// addIdleConn adds a pre-opened connection to the pool of its loop. It closes the connection instead if s pre-opens none,
 // or if the endpoint is drained or no longer configured.
-func (s *Service) addSpare(r *spare) {
+func (s *Service) addIdleConn(r *idleConn) {
 	q := &s.pools[r.w.Index]
 	r.s = s
 	r.lease.Migrate(s.upstreams)
@@ -116,8 +116,8 @@ func (s *Service) addSpare(r *spare) {
 	s.prepared.Add(1)
 }
 
-// A spare is a backend connection that was opened in advance, and waits for a client.
-type spare struct {
+// An idleConn is a backend connection that was opened in advance, and waits for a client.
+type idleConn struct {
 	session.Terminal
 	s        *Service
 	w        *session.Worker
@@ -129,13 +129,13 @@ type spare struct {
 	began    time.Time
 }
 
-func (r *spare) attempt() upstream.Attempt {
+func (r *idleConn) attempt() upstream.Attempt {
 	return upstream.Attempt{Lease: &r.lease, Loop: r.w.Loop, Caller: r}
 }
 
 // OnAcquired reports whether to go on with the pool's selection. It declines a backend that is reached through another
 // cluster member.
-func (r *spare) OnAcquired(err error) bool {
+func (r *idleConn) OnAcquired(err error) bool {
 	if err == nil && r.lease.Endpoint().IsRelayed() { // No connection is prepared through another member. Clients dial on demand instead.
 		r.OnUnserved(nil)
 		return false
@@ -144,16 +144,16 @@ func (r *spare) OnAcquired(err error) bool {
 }
 
 // BeginWait reports false, because pre-opening a connection never queues for a backend.
-func (r *spare) BeginWait() (time.Time, bool) { return time.Time{}, false }
+func (r *idleConn) BeginWait() (time.Time, bool) { return time.Time{}, false }
 
 // Dial starts a non-blocking connection to the selected backend.
-func (r *spare) Dial() {
+func (r *idleConn) Dial() {
 	r.began = time.Now()
 	session.DialStream(r.w, r.lease.DialInfo(r.s.o.Targets[r.lease.Backend().Index].Path), r)
 }
 
 // MayRetry reports whether the service still wants a pre-opened connection after a failed dial, and abandons it if not.
-func (r *spare) MayRetry(err error) bool {
+func (r *idleConn) MayRetry(err error) bool {
 	prepares := r.s.prepares(&r.s.pools[r.w.Index])
 	if !prepares {
 		r.OnUnserved(err)
@@ -162,7 +162,7 @@ func (r *spare) MayRetry(err error) bool {
 }
 
 // OnUnserved abandons the attempt to pre-open a connection, and frees its backend slot.
-func (r *spare) OnUnserved(error) {
+func (r *idleConn) OnUnserved(error) {
 	r.lease.Release()
 	r.unserved = true
 	r.s.pools[r.w.Index].dialing--
@@ -170,24 +170,24 @@ func (r *spare) OnUnserved(error) {
 
 // Connected implements [session.Receiver]. The connection is read from, so
 // that its end is noticed before a client gets it.
-func (r *spare) Connected(ch session.Channel) {
+func (r *idleConn) Connected(ch session.Channel) {
 	r.ch, r.up = streamOf(ch), true
 	r.lease.Connected(time.Since(r.began))
 	r.s.pools[r.w.Index].dialing--
-	r.s.active.Load().addSpare(r)
+	r.s.active.Load().addIdleConn(r)
 }
 
 // Frame buffers a greeting that the backend sends on an unused connection, and pauses reading until a client arrives.
-func (r *spare) Frame(ch session.Channel, f *wsproto.Frame) {
+func (r *idleConn) Frame(ch session.Channel, f *wsproto.Frame) {
 	r.greeting = append(r.greeting, f.Data...)
 	ch.Pause()
 }
 
 // Drained does nothing, because nothing is written to an unused connection.
-func (r *spare) Drained(session.Channel) {}
+func (r *idleConn) Drained(session.Channel) {}
 
 // Closed handles the end of an unused connection, or a failed dial, and schedules a refill of the pool.
-func (r *spare) Closed(ch session.Channel, _ wsproto.Code, _ []byte) {
+func (r *idleConn) Closed(ch session.Channel, _ wsproto.Code, _ []byte) {
 	q := &r.s.pools[r.w.Index]
 	if !r.up {
 		r.attempt().Fail(upstream.Unreachable, causeOf(streamOf(ch)))

@@ -34,9 +34,9 @@ type Target struct {
 	Probe upstream.ProbeFunc
 	// HTTP is the URL of an HTTP backend, which serves only HTTP requests, and is nil for other backends. Each request
 	// follows at most Redirects redirects. Elsewhere dials the other hosts to which they lead, with TLS if secure is set.
-	HTTP      *url.URL
-	Redirects int
-	Elsewhere func(ctx context.Context, address string, secure bool) (net.Conn, error)
+	HTTP         *url.URL
+	Redirects    int
+	DialRedirect func(ctx context.Context, address string, secure bool) (net.Conn, error)
 }
 
 // Options configures a proxy service.
@@ -49,22 +49,22 @@ type Options struct {
 	MaxPending int
 	// MaxMessage is the size in bytes of the largest message that clients may send.
 	MaxMessage int
-	// Head, if set, returns a preamble such as a PROXY protocol header, which is sent to the backend before TLS. A nil
+	// Preamble, if set, returns a preamble such as a PROXY protocol header, which is sent to the backend before TLS. A nil
 	// result refuses the client. Head cannot be combined with the strategy Prepared.
-	Head func(client netip.AddrPort, o *session.Request) []byte
-	// RequestHead is like Head, but returns the preamble for the HTTP request with the given context.
-	RequestHead func(context.Context) []byte
+	Preamble func(client netip.AddrPort, o *session.Request) []byte
+	// RequestPreamble is like Head, but returns the preamble for the HTTP request with the given context.
+	RequestPreamble func(context.Context) []byte
 	// Forwarding selects what a WebSocket backend gets of the client's request.
 	Forwarding Forwarding
 	// Request, if not nil, edits the headers of each handshake with a WebSocket backend.
-	Request  *headers.Edit
-	Strategy mode.Strategy
-	Prepared int // Prepared is the number of connections that the strategy Prepared holds ready, over all loops.
-	Outage   mode.Outage
-	Handover mode.Handover // Handover says when a client moves on to another WebSocket backend.
-	Memory   int           // Memory is how many bytes of each client's latest messages are kept for replay after a handover.
-	Wait     time.Duration // Wait is how long a client waits for a backend to become available.
-	Logger   *slog.Logger  // Logger may be nil, which discards the log.
+	Request     *headers.Edit
+	Strategy    mode.Strategy
+	Prepared    int // Prepared is the number of connections that the strategy Prepared holds ready, over all loops.
+	Outage      mode.Outage
+	Handover    mode.Handover // Handover says when a client moves on to another WebSocket backend.
+	ReplayBytes int           // ReplayBytes is how many bytes of each client's latest messages are kept for replay after a handover.
+	Wait        time.Duration // Wait is how long a client waits for a backend to become available.
+	Logger      *slog.Logger  // Logger may be nil, which discards the log.
 
 	Failures *upstream.Failures // Failures, if not nil, counts the error responses that backend failures cause.
 	Outcomes *outcomes.Recorder // Outcomes, if not nil, records for the balancers whether sessions start successfully.
@@ -74,10 +74,10 @@ type Options struct {
 	BackendCompression bool
 	// Upstream says how a client's backend is chosen.
 	Upstream upstream.Options
-	// Site, if set, is the http.proxy whose backend pool the service shares. The pool's backends must be the Targets.
+	// HTTPProxy, if set, is the http.proxy whose backend pool the service shares. The pool's backends must be the Targets.
 	// That proxy's limits and header rules apply too, unless Separate is set.
-	Site     Site
-	Separate bool
+	HTTPProxy HTTPProxy
+	Separate  bool
 }
 
 // A Service is a proxy service in one configuration. It is immutable but for its [State].
@@ -146,20 +146,20 @@ func (s *Service) Open(ch session.Channel, o *session.Request) session.Receiver 
 		p.begin(ch, o)
 		return p
 	}
-	p := &pair{s: s, w: ch.Worker(), near: ch, protocol: o.Protocol, vendor: o.Vendor, deflate: o.Deflate}
+	p := &pair{s: s, w: ch.Worker(), client: ch, protocol: o.Protocol, isKaazing: o.Kaazing, deflate: o.Deflate}
 	client := ch.RemoteAddr()
 	if q := s.clientRequestOf(client, o); q != nil {
 		p.handshake = &handshake{clientRequest: q}
 	}
 	p.init(client, o)
 	ch.SetHighWater(s.o.MaxPending)
-	if s.o.Head != nil {
-		head := s.o.Head(client, o)
+	if s.o.Preamble != nil {
+		head := s.o.Preamble(client, o)
 		if head == nil {
 			ch.Close(wsproto.CodePolicyViolation, "")
 			return nil
 		}
-		p.head = &head
+		p.preamble = &head
 	}
 	switch {
 	case s.o.Strategy == mode.Deferred:
@@ -197,8 +197,8 @@ func (s *Service) Activate() {
 		s.upstreams.Activate()
 	}
 	for loop := range s.pools {
-		for _, r := range s.takeSpares(loop) {
-			s.addSpare(r)
+		for _, r := range s.takeIdleConns(loop) {
+			s.addIdleConn(r)
 		}
 	}
 }

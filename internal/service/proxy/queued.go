@@ -13,14 +13,14 @@ import (
 const (
 	// maxQueuedInput is how many bytes of a queued client are buffered before reading stops.
 	maxQueuedInput = 64 << 10
-	// maxLeaving bounds, per loop, the queued clients that have disconnected and left data behind. No connection limit
+	// maxOrphans bounds, per loop, the queued clients that have disconnected and left data behind. No connection limit
 	// counts them.
-	maxLeaving = 256
+	maxOrphans = 256
 )
 
 // isQueuedStream reports whether the client is a TCP stream that has been queued and still has no backend.
 func (p *pair) isQueuedStream() bool {
-	return isBytes(p.near) && p.hasWaited && !p.isConnected()
+	return isBytes(p.client) && p.hasWaited && !p.isConnected()
 }
 
 // readsEarly reports whether to keep reading and buffering the client's input while it has no backend. That lets the
@@ -29,15 +29,15 @@ func (p *pair) readsEarly() bool {
 	if p.handover != nil {
 		return len(p.early.B) <= p.s.o.MaxPending
 	}
-	return p.isQueuedStream() && len(p.early.B) <= maxQueuedInput && len(p.s.pools[p.w.Index].leaving) < maxLeaving
+	return p.isQueuedStream() && len(p.early.B) <= maxQueuedInput && len(p.s.pools[p.w.Index].orphans) < maxOrphans
 }
 
 // beginWait marks the client as queued for a backend. It resumes reading from a paused TCP client, to notice a disconnect.
 func (p *pair) beginWait() {
 	p.state, p.hasWaited = stateQueued, true
-	if p.nearPaused && p.early != nil && p.isQueuedStream() && p.readsEarly() {
-		p.nearPaused = false
-		p.near.Resume()
+	if p.clientPaused && p.early != nil && p.isQueuedStream() && p.readsEarly() {
+		p.clientPaused = false
+		p.client.Resume()
 	}
 }
 
@@ -64,21 +64,21 @@ func (p *pair) noteClosed() {
 // noteReply handles the backend's first data for a client that was queued. If the client has sent a FIN, this reply
 // shows what it meant: a half-closed client acknowledges it, and one that has left responds with a reset.
 func (p *pair) noteReply() {
-	far := streamOf(p.far)
-	p.hasWaited, p.hasGivenUp = false, p.hasGivenUp && far != nil
-	if far != nil {
+	backend := streamOf(p.backend)
+	p.hasWaited, p.hasGivenUp = false, p.hasGivenUp && backend != nil
+	if backend != nil {
 		p.lease.Admission().Replied()
 	}
 	if p.hasGivenUp {
 		p.earlyAt = clockMillis()
-		far.SetTimeout(session.Tick)
+		backend.SetTimeout(session.Tick)
 	}
 }
 
 // awaitsReset reports whether a reply was sent to a client that has probably disconnected, so that a TCP reset is
 // expected.
 func (p *pair) awaitsReset() bool {
-	return p.hasGivenUp && !p.hasWaited && p.near != nil && !p.isCutOff()
+	return p.hasGivenUp && !p.hasWaited && p.client != nil && !p.isCutOff()
 }
 
 // maxResetWait is how long to watch for a TCP reset after replying to a client that has probably disconnected.
@@ -86,16 +86,16 @@ const maxResetWait = time.Second
 
 // checkReset polls whether the client has reset the connection in response to the reply. It runs in each tick while
 // awaitsReset is true.
-func (p *pair) checkReset(near, far *session.Stream) {
+func (p *pair) checkReset(client, backend *session.Stream) {
 	switch {
-	case near.WasReset():
+	case client.WasReset():
 		p.lease.Admission().RecordWastedReply()
-	case near.Connection().Sending() && p.silence() < maxResetWait:
-		far.SetTimeout(session.Tick)
+	case client.Connection().Sending() && p.silence() < maxResetWait:
+		backend.SetTimeout(session.Tick)
 		return
 	}
 	p.hasGivenUp = false
-	if far.HasEOF() {
+	if backend.HasEOF() {
 		p.closeClient(wsproto.CodeNormal, "")
 	} else {
 		p.watchHalfClosedClient()

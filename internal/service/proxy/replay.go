@@ -61,7 +61,7 @@ func (b *replayBuffer) reset() {
 
 // recordForReplay saves the client's frame f for resending to another backend, and schedules the expiry of old messages.
 func (p *pair) recordForReplay(f *wsproto.Frame) {
-	p.handover.add(f, p.s.o.Memory)
+	p.handover.add(f, p.s.o.ReplayBytes)
 	if !p.handover.listed {
 		p.listForSweep()
 	}

@@ -27,8 +27,8 @@ func (s *Service) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	s.serveDuplex(w, r, client.User, httpadapter.HalfClosed(r.Context()))
 }
 
-// Site returns an adapter through which the event loops pass plain HTTP requests to [Service.ServeHTTP].
-func (s *Service) Site() httpsite.Site {
+// HTTPHandler returns an adapter through which the event loops pass plain HTTP requests to [Service.ServeHTTP].
+func (s *Service) HTTPHandler() httpsite.Handler {
 	return httpadapter.New(s, httpadapter.Options{HalfClose: true, Forwards: true, Layout: http1.LayoutDateLast})
 }
 
@@ -113,8 +113,8 @@ func dialForRequest(ctx context.Context, lease *upstream.Lease) (net.Conn, error
 	s, began := serviceOf(lease), time.Now()
 	t := &s.o.Targets[lease.Backend().Index]
 	to := lease.DialInfo(t.Path)
-	if s.o.RequestHead != nil {
-		to.Preamble = s.o.RequestHead(ctx)
+	if s.o.RequestPreamble != nil {
+		to.Preamble = s.o.RequestPreamble(ctx)
 	}
 	if client, _ := httpadapter.ClientOf(ctx); t.Reversed {
 		to.Client = client.Addr
@@ -197,7 +197,7 @@ func (s *Service) client(c net.Conn, e *upstream.Endpoint) *http.Client {
 			if address == t.HTTP.Host {
 				return s.reconnect(ctx, e)
 			}
-			return t.Elsewhere(ctx, address, secure)
+			return t.DialRedirect(ctx, address, secure)
 		}
 	}
 	return &http.Client{

@@ -40,7 +40,7 @@ func TestTunnelIsToldTheClient(t *testing.T) {
 		"emulated":  {WebSocket: &session.Dialing{Host: "office", Target: "/", Emulated: true}},
 		"datagrams": {Path: &dialer.Path{Network: dialer.DatagramStream}},
 	} {
-		for _, o := range []Options{{}, {Strategy: mode.Deferred}, {Head: head}} {
+		for _, o := range []Options{{}, {Strategy: mode.Deferred}, {Preamble: head}} {
 			target.Addrs = addrs(backEnd)
 			tunnel := target
 			tunnel.Addrs, tunnel.Reversed = addrs("127.0.0.1:7000"), true
@@ -49,7 +49,7 @@ func TestTunnelIsToldTheClient(t *testing.T) {
 			r.open("").text("hi")
 			r.last(1).Refuse()
 			if r.last(2); !slices.Equal(l.told, []string{"127.0.0.9:5000"}) {
-				t.Errorf("%s, strategy %d, head %v: told %q", name, o.Strategy, o.Head != nil, l.told)
+				t.Errorf("%s, strategy %d, head %v: told %q", name, o.Strategy, o.Preamble != nil, l.told)
 			}
 		}
 	}

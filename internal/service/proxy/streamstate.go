@@ -53,10 +53,10 @@ func (s *byteStream) isTransferring() bool {
 // hasBacklog reports whether bytes are queued at this gateway, or may be at the other end of a WebSocket.
 func (s *byteStream) hasBacklog() bool {
 	p := s.p
-	if p.early != nil || p.near.HasBacklog() {
+	if p.early != nil || p.client.HasBacklog() {
 		return true
 	}
-	return s.hasBackend() && (p.far.HasBacklog() || s.closeEndsRequest && s.isCloseUnanswered())
+	return s.hasBackend() && (p.backend.HasBacklog() || s.closeEndsRequest && s.isCloseUnanswered())
 }
 
 // awaitsReply reports whether the backend may be about to answer an upload, or a close.
@@ -68,8 +68,8 @@ func (s *byteStream) awaitsReply(now uint32) bool {
 // A half-close that follows no data has nothing to deliver, and needs no answer.
 func (s *byteStream) isCloseUnanswered() bool {
 	p := s.p
-	if !s.hasBackend() || !p.hasClientClosed() || p.passesFINs(p.far) {
+	if !s.hasBackend() || !p.hasClientClosed() || p.passesFINs(p.backend) {
 		return false
 	}
-	return !s.passesHalfClose() || !session.WasSentNothing(p.far)
+	return !s.passesHalfClose() || !session.WasSentNothing(p.backend)
 }

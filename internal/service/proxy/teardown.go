@@ -49,7 +49,7 @@ func (p *pair) teardown() *teardown {
 
 // hasClientClosed reports whether the client has sent a Close frame or FIN, and is still connected to receive the answer.
 func (p *pair) hasClientClosed() bool {
-	return p.end != nil && p.end.up.state == ending && p.near != nil
+	return p.end != nil && p.end.up.state == ending && p.client != nil
 }
 
 // isCutOff reports whether the client has been sent its final close, after which its messages are no longer forwarded.
@@ -59,9 +59,9 @@ func (p *pair) isCutOff() bool { return p.end != nil && p.end.up.state >= delive
 // answer the close itself.
 func (p *pair) ForwardClose(from session.Channel, code wsproto.Code, reason []byte) bool {
 	switch {
-	case p.near == nil:
+	case p.client == nil:
 		return false
-	case from == p.near:
+	case from == p.client:
 		return !p.isCutOff() && p.teardown().forwardClientClose(code, reason)
 	}
 	return p.teardown().forwardBackendClose(code, reason)
@@ -74,7 +74,7 @@ func (p *pair) IsAwaited(slow session.Channel) bool {
 	switch t := p.end; {
 	case t == nil:
 		return false
-	case slow == p.near:
+	case slow == p.client:
 		return t.down.state == ending
 	default:
 		isWaiting := t.up.state == ending && !t.isAbandoned
@@ -85,9 +85,9 @@ func (p *pair) IsAwaited(slow session.Channel) bool {
 // StillClosing is called while the connection slow has yet to answer a forwarded Close frame. It sends a Pong to the
 // opposite WebSocket, to keep that peer from timing out.
 func (p *pair) StillClosing(slow session.Channel) {
-	other := p.near
-	if slow == p.near {
-		other = p.far
+	other := p.client
+	if slow == p.client {
+		other = p.backend
 	}
 	if waiting := websocket.Of(other); waiting != nil {
 		waiting.ReportProgress()
@@ -98,7 +98,7 @@ func (p *pair) StillClosing(slow session.Channel) {
 // flowing, the peer that began the close is told to keep waiting instead.
 func (p *pair) AnswerCloseFor(slow session.Channel) {
 	switch t := p.teardown(); {
-	case slow != p.near:
+	case slow != p.client:
 		if t.stream.passesHalfClose() {
 			p.StillClosing(slow)
 		} else {
@@ -106,7 +106,7 @@ func (p *pair) AnswerCloseFor(slow session.Channel) {
 		}
 		// A backend that ignores our FIN may still be processing messages, or may never close. So its connection stays open, but
 		// no longer counts against the connection limit.
-		if far := streamOf(slow); far != nil && far.IsLingering() {
+		if backend := streamOf(slow); backend != nil && backend.IsLingering() {
 			p.lease.Idle()
 		}
 	case t.stream.isTransferring():
@@ -126,15 +126,15 @@ func (p *pair) DiscardBuffered() {
 		t.up.state = failed
 	}
 	if p.early != nil {
-		session.MarkIncomplete(p.near)
+		session.MarkIncomplete(p.client)
 	}
 	p.dropEarly()
 	switch {
 	case p.state == stateQueued:
 		p.state = stateIdle
 		p.lease.Release()
-	case p.far != nil && !p.isConnected():
-		p.far.Abort()
+	case p.backend != nil && !p.isConnected():
+		p.backend.Abort()
 	}
 }
 
@@ -142,23 +142,23 @@ func (p *pair) DiscardBuffered() {
 // answered at once, without waiting for the backend. KAAZING's clients always are.
 func (t *teardown) forwardClientClose(code wsproto.Code, reason []byte) bool {
 	p, frame := t.p, closeFrame{t.p.codeForBackend(code), string(reason)}
-	if isBytes(p.near) {
+	if isBytes(p.client) {
 		frame = closeFrame{}
 		p.noteClosed()
 	}
 	switch {
-	case p.passesFINs(p.far):
+	case p.passesFINs(p.backend):
 		return t.stream.forwardClientFIN()
-	case p.vendor, !t.needsBackendForClose():
+	case p.isKaazing, !t.needsBackendForClose():
 		return false
 	case t.stream.isInnerEnd():
 		if frame != normalFrame { // The outer gateway has cut the stream.
 			t.stream.endBoth(frame)
 			return true
 		}
-	case p.isConnected() && !owesAnswer(p.far, p.near):
-		if isBytes(p.near) { // The outer gateway of a tunnel may be waiting for a delivery receipt.
-			p.near.Confirm("")
+	case p.isConnected() && !owesAnswer(p.backend, p.client):
+		if isBytes(p.client) { // The outer gateway of a tunnel may be waiting for a delivery receipt.
+			p.client.Confirm("")
 		}
 		return false
 	}
@@ -173,20 +173,20 @@ func (t *teardown) forwardClientClose(code wsproto.Code, reason []byte) bool {
 // needsBackendForClose reports whether the client's close has to reach a backend. A TCP client that has only sent a FIN may
 // still expect a reply, so its dial goes on.
 func (t *teardown) needsBackendForClose() bool {
-	isDialingStream := t.stream != nil && t.p.far != nil
+	isDialingStream := t.stream != nil && t.p.backend != nil
 	return t.p.isConnected() || t.p.early != nil || isDialingStream
 }
 
 // owesAnswer reports whether the answer to the client's close has to wait for the backend. A TCP backend has no Close
 // frame, so it is waited for only while bytes are undelivered in either direction.
-func owesAnswer(far, near session.Channel) bool {
-	switch far.Kind() {
+func owesAnswer(backend, client session.Channel) bool {
+	switch backend.Kind() {
 	case session.KindDatagrams:
 		return false
 	case session.KindBytes:
-		return streamOf(far).IsUndelivered() || near.HasBacklog()
+		return streamOf(backend).IsUndelivered() || client.HasBacklog()
 	case session.KindEmulated:
-		return !session.WasSentNothing(far)
+		return !session.WasSentNothing(backend)
 	}
 	return true
 }
@@ -194,15 +194,15 @@ func owesAnswer(far, near session.Channel) bool {
 // closeBackend forwards the client's close to the connected backend.
 func (t *teardown) closeBackend() {
 	p, frame := t.p, t.up.frame
-	if isBytes(p.far) && frame != resetFrame { // A TCP backend gets a FIN even if its WebSocket client was lost.
+	if isBytes(p.backend) && frame != resetFrame { // A TCP backend gets a FIN even if its WebSocket client was lost.
 		frame.code = wsproto.CodeNormal
 	}
 	switch code := cmp.Or(frame.code, wsproto.CodeNormal); {
-	case p.near == nil:
-		p.far.Close(code, frame.reason)
-	case !p.passesFINs(p.far):
-		p.far.CloseWrite(code, frame.reason)
-	case !streamOf(p.far).HalfClose():
+	case p.client == nil:
+		p.backend.Close(code, frame.reason)
+	case !p.passesFINs(p.backend):
+		p.backend.CloseWrite(code, frame.reason)
+	case !streamOf(p.backend).HalfClose():
 		p.closeClient(wsproto.CodeNormal, "")
 	default:
 		p.watchHalfClosedClient()
@@ -213,113 +213,113 @@ func (t *teardown) closeBackend() {
 // answered at once, without waiting for the client.
 func (t *teardown) forwardBackendClose(code wsproto.Code, reason []byte) bool {
 	p := t.p
-	if !p.far.Kind().HasControlFrames() {
-		return isBytes(p.far) && !p.isCutOff() && p.forwardBackendFIN()
+	if !p.backend.Kind().HasControlFrames() {
+		return isBytes(p.backend) && !p.isCutOff() && p.forwardBackendFIN()
 	}
 	p.recordEnd(code, nil)
-	canAnswer := !p.hasClientClosed() && p.isConnected() && p.near.Kind() != session.KindDatagrams
+	canAnswer := !p.hasClientClosed() && p.isConnected() && p.client.Kind() != session.KindDatagrams
 	isHandover := !p.isCutOff() && p.mayHandOver(code, reason)
 	if !canAnswer || isHandover {
 		return false
 	}
 	t.down, p.sawData = direction{ending, closeFrame{p.closeCode(code), string(reason)}}, false
-	session.BackendEnded(p.near, nil)
-	if isBytes(p.near) {
+	session.BackendEnded(p.client, nil)
+	if isBytes(p.client) {
 		return t.stream.forwardBackendClose(t.down.frame)
 	}
-	if reportsFailure(p.far, t.down.frame) {
+	if reportsFailure(p.backend, t.down.frame) {
 		t.reportFailure(t.down.frame)
 	}
-	p.near.CloseWrite(t.down.frame.code, t.down.frame.reason)
+	p.client.CloseWrite(t.down.frame.code, t.down.frame.reason)
 	return true
 }
 
 // onClientClosed closes the backend connection after the client has ended with frame. Messages that the client sent
 // before the backend was connected are still delivered (protocol.md §8.5): the dial continues, and the backend is
 // closed afterwards.
-func (t *teardown) onClientClosed(near session.Channel, frame closeFrame) {
+func (t *teardown) onClientClosed(client session.Channel, frame closeFrame) {
 	p := t.p
-	if t.stream.passClientFailure(near, frame) || isCutInMessage(near, p.far) {
+	if t.stream.passClientFailure(client, frame) || isCutInMessage(client, p.backend) {
 		frame = resetFrame
 	}
-	frame = t.markForced(near, frame)
+	frame = t.markForced(client, frame)
 	if t.up.state <= ending {
-		hasLeftUnanswered := t.up.state == ending && !isBytes(near) // A TCP client expects no answer to its FIN.
+		hasLeftUnanswered := t.up.state == ending && !isBytes(client) // A TCP client expects no answer to its FIN.
 		t.isAbandoned = hasLeftUnanswered || frame.code == wsproto.CodeAbnormal
 		t.up.state = ending
 	}
 	t.up.frame = frame
 	hasQueuedMessages := p.state == stateQueued && p.early != nil
 	switch {
-	case p.far == nil && !hasQueuedMessages:
+	case p.backend == nil && !hasQueuedMessages:
 		p.release()
 	case !p.isConnected() && p.early == nil:
 		p.abandonDial()
 	case !p.isConnected(): // The held messages go to the backend once it is connected.
-		p.s.remember(p)
+		p.s.trackOrphan(p)
 	case t.down.state == ending:
-		p.s.remember(p)
-		t.answerBackend(near, frame)
+		p.s.trackOrphan(p)
+		t.answerBackend(client, frame)
 	default:
-		p.s.remember(p)
+		p.s.trackOrphan(p)
 		t.closeBackend()
 	}
 }
 
 // answerBackend completes the close that the backend has begun.
-func (t *teardown) answerBackend(near session.Channel, answer closeFrame) {
-	switch far := t.p.far; {
-	case t.down.state != ending || far == nil:
-	case !answer.confirms(t.down.frame.code, near):
+func (t *teardown) answerBackend(client session.Channel, answer closeFrame) {
+	switch backend := t.p.backend; {
+	case t.down.state != ending || backend == nil:
+	case !answer.confirms(t.down.frame.code, client):
 		t.down.state = failed
-		far.Close(answer.code, answer.reason)
-	case near.IsIncomplete() && session.IsDrained(near) && t.down.frame.code != wsproto.CodeGoingAway:
+		backend.Close(answer.code, answer.reason)
+	case client.IsIncomplete() && session.IsDrained(client) && t.down.frame.code != wsproto.CodeGoingAway:
 		t.down.state = failed
-		far.Close(wsproto.CodeGoingAway, "")
-	case near.IsIncomplete():
+		backend.Close(wsproto.CodeGoingAway, "")
+	case client.IsIncomplete():
 		t.down.state = failed
-		far.Close(wsproto.CodeAbnormal, "")
+		backend.Close(wsproto.CodeAbnormal, "")
 	default:
 		t.down.state = delivered
-		far.Confirm(t.down.frame.reason)
+		backend.Confirm(t.down.frame.reason)
 	}
 }
 
 // onBackendClosed closes the client after the established backend connection has ended with the close status frame.
-func (t *teardown) onBackendClosed(far session.Dialed, frame closeFrame) {
-	p, cause := t.p, far.Cause()
-	isAnswer := p.hasClientClosed() && !p.passesFINs(far)
-	if isAnswer && t.isConfirmedBy(far, frame) {
+func (t *teardown) onBackendClosed(backend session.Dialed, frame closeFrame) {
+	p, cause := t.p, backend.Cause()
+	isAnswer := p.hasClientClosed() && !p.passesFINs(backend)
+	if isAnswer && t.isConfirmedBy(backend, frame) {
 		t.confirmClient()
 		return
 	}
-	if isBytes(far) && far.IsIncomplete() {
-		session.MarkIncomplete(p.near)
+	if isBytes(backend) && backend.IsIncomplete() {
+		session.MarkIncomplete(p.client)
 	}
 	end, isTLSShutdown := frame, t.stream.isTLSShutdown(cause)
 	switch {
 	case isAnswer && cause != nil:
 		if !isTLSShutdown {
-			session.MarkIncomplete(p.near)
+			session.MarkIncomplete(p.client)
 		}
 		frame = closeFrame{code: wsproto.CodeAbnormal}
 	case isAnswer:
 		frame.code = p.closeCode(frame.code)
-	case cause == nil || isHalfClosed(p, far):
-		session.BackendEnded(p.near, nil)
+	case cause == nil || isHalfClosed(p, backend):
+		session.BackendEnded(p.client, nil)
 		frame.code = p.closeCode(frame.code)
 	case isTLSShutdown:
-		session.BackendEnded(p.near, nil)
-		frame = p.s.endingFor(cause, true, p.vendor)
+		session.BackendEnded(p.client, nil)
+		frame = p.s.endingFor(cause, true, p.isKaazing)
 	default:
 		p.countLoss(cause, true)
-		frame = p.s.endingFor(cause, true, p.vendor)
-		if t.stream == nil && hasFailed(far, end) {
+		frame = p.s.endingFor(cause, true, p.isKaazing)
+		if t.stream == nil && hasFailed(backend, end) {
 			t.reportFailure(frame)
 		}
 	}
 	if t.stream != nil {
-		t.stream.passBackendEnd(far, end)
+		t.stream.passBackendEnd(backend, end)
 	}
 	p.closeClient(frame.code, frame.reason)
 }
@@ -328,15 +328,15 @@ func (t *teardown) confirmClient() {
 	if p := t.p; p.hasClientClosed() {
 		t.up.state = delivered
 		p.DiscardBuffered()
-		p.near.Confirm(t.up.frame.reason)
+		p.client.Confirm(t.up.frame.reason)
 	}
 }
 
 // closeClient closes the client with code, without confirming its messages, and drops those that wait for a backend.
 func (p *pair) closeClient(code wsproto.Code, reason string) {
 	p.DiscardBuffered()
-	if near := p.near; near != nil { // Close may end the client at once, which clears the pair's field.
-		near.Resume()
-		near.Close(code, reason)
+	if client := p.client; client != nil { // Close may end the client at once, which clears the pair's field.
+		client.Resume()
+		client.Close(code, reason)
 	}
 }

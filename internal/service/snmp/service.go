@@ -176,7 +176,7 @@ func (c *conversation) Frame(_ session.Channel, f *wsproto.Frame) {
 // ask gives the worker the next request, once the client has taken the answers to those
 // before.
 func (c *conversation) ask() {
-	if len(c.queue) > 0 && !c.asked && !c.ended && !c.ch.Over() {
+	if len(c.queue) > 0 && !c.asked && !c.ended && !c.ch.Congested() {
 		c.s.jobs <- job{c, c.queue[0]} // there is room: see Service.jobs
 		c.queue, c.asked = c.queue[1:], true
 	}

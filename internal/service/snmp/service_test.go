@@ -37,7 +37,7 @@ func newClient() *client {
 
 func (c *client) SendFrame(f *wsproto.Frame)        { c.sent = append(c.sent, append([]byte{}, f.Data...)) }
 func (c *client) SendShared(m *session.Shared)      { c.sent = append(c.sent, m.Messages[0].Payload) }
-func (c *client) Over() bool                        { return c.over }
+func (c *client) Congested() bool                   { return c.over }
 func (c *client) SetHighWater(int)                  {}
 func (c *client) Pause()                            { c.paused = true }
 func (c *client) Resume()                           { c.paused = false }

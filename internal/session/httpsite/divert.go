@@ -10,16 +10,16 @@ import (
 
 // A Proxy is a request handler that forwards bodies unchanged, so that they can be spliced or sent to another recipient.
 type Proxy interface {
-	Visitor
-	// SpliceContent splices up to n bytes of the request body from the socket fd to the backend. If it moves any, Content
+	RequestHandler
+	// SpliceBody splices up to n bytes of the request body from the socket fd to the backend. If it moves any, Content
 	// is then called without those bytes.
-	SpliceContent(fd, n int) (moved int)
+	SpliceBody(fd, n int) (moved int)
 	// Divert sends the response body, without any framing, to the given recipient instead of the original one. It is called
-	// during [Visit].Respond.
-	Divert(to Visit)
+	// during [RequestContext].Respond.
+	Divert(to RequestContext)
 }
 
-// Responded provides no-op [Visit] methods for a type that only receives a response body, after the header has been sent.
+// Responded provides no-op [RequestContext] methods for a type that only receives a response body, after the header has been sent.
 // A type that embeds it adds Worker, Write, Over, End and Cut.
 type Responded struct{}
 
@@ -38,8 +38,8 @@ func (Responded) LocalAddr() netip.AddrPort { return netip.AddrPort{} }
 // Reply returns an empty response, which is never sent.
 func (Responded) Reply() *http1.Reply { return new(http1.Reply) }
 
-// Answer does nothing, because the response has already begun.
-func (Responded) Answer() {}
+// SendReply does nothing, because the response has already begun.
+func (Responded) SendReply() {}
 
 // Inform discards an interim (1xx) response.
 func (Responded) Inform(int, []byte, []http1.Field) {}
@@ -80,8 +80,8 @@ func (Responded) Resume() {}
 // CheckReset reports false, because there is no client connection that could be reset.
 func (Responded) CheckReset() bool { return false }
 
-// SetVisitor ignores the new request handler.
-func (Responded) SetVisitor(Visitor) {}
+// SetRequestHandler ignores the new request handler.
+func (Responded) SetRequestHandler(RequestHandler) {}
 
 // Retry reports false, because a request cannot be repeated once its response has begun.
 func (Responded) Retry() bool { return false }

@@ -14,7 +14,7 @@ func TestFairPongs(t *testing.T) {
 	for _, emulated := range []bool{false, true} {
 		g := nearLeg(t, 0)
 		if emulated {
-			g.ch.(*Conn).more().ext = &extension{granted: wsx.Extensions{PingPong: true}}
+			g.ch.(*Conn).ensureExtra().ext = &extension{granted: wsx.Extensions{PingPong: true}}
 		}
 		for range 4 * MaxControlRate {
 			g.says(wsproto.OpPong, "")

@@ -125,7 +125,7 @@ func dialAgreed(w *session.Worker, l *sessiontest.StillLoop) (*Conn, *sessiontes
 	s := Dial(w, session.DialInfo{Addr: netip.MustParseAddrPort("127.0.0.1:1")}, &session.Dialing{Host: "h", Target: "/"}, "", &holder{})
 	c := l.Dials[len(l.Dials)-1]
 	c.Data([]byte("HTTP/1.1 101 X\r\nUpgrade: websocket\r\nConnection: Upgrade\r\nSec-WebSocket-Accept: " +
-		string(wsproto.AppendAccept(nil, []byte(s.extra.dialed.shake.Key))) + "\r\n\r\n"))
+		string(wsproto.AppendAccept(nil, []byte(s.extra.dialed.handshake.Key))) + "\r\n\r\n"))
 	return s, c
 }
 

@@ -32,7 +32,7 @@ type Closing struct {
 
 // ReportProgress sends a Pong to a peer that waits for our Close frame, so that another gateway keeps waiting.
 func (s *Conn) ReportProgress() {
-	if s.AwaitsAnswer() && !s.t.Over() {
+	if s.AwaitsAnswer() && !s.t.Congested() {
 		s.sendPong([]byte(signOfLife))
 	}
 }
@@ -44,13 +44,13 @@ func (s *Conn) onSignOfLife() {
 		s.extra.closing.clock.NoteGatewayProgress()
 	} else if _, isAnswer := s.loop().pinged[&s.Entry]; !isAnswer && !s.isBackend() {
 		// Remember that the peer is a gateway, because its FIN may be read only after we have sent a Close frame.
-		s.more().isGateway = true
+		s.ensureExtra().isGateway = true
 	}
 }
 
 // closing returns the state of the closing handshake, and allocates it on first use.
 func (s *Conn) closing() *Closing {
-	x := s.more()
+	x := s.ensureExtra()
 	if x.closing == nil {
 		x.closing = &Closing{IsGateway: x.isGateway}
 	}
@@ -255,7 +255,7 @@ func (s *Conn) checkClosing() {
 	if stream := session.ByteStreamOf(s); stream != nil && stream.IsChainedToTCP() && !c.Discards {
 		c.clock.NoteGatewayProgress()
 	}
-	if !c.clock.Look(s.Worker(), s.closingPeer()) {
+	if !c.clock.Check(s.Worker(), s.closingPeer()) {
 		s.t.SetTimeout(c.clock.Interval())
 		return
 	}
@@ -296,8 +296,8 @@ func (s *Conn) Discarded(p []byte) bool {
 	if c.tooBig || c.discarded <= session.MaxDiscarded {
 		return true
 	}
-	if w := s.Worker(); w.CutOff != nil && !s.isBackend() {
-		w.CutOff(session.Cutoff{Route: s.Route(), Carrier: session.WebSockets, Client: s.RemoteAddr(), Why: session.ByLimit, Cause: errDiscarded})
+	if w := s.Worker(); w.OnCutoff != nil && !s.isBackend() {
+		w.OnCutoff(session.Cutoff{Route: s.Route(), Carrier: session.WebSockets, Client: s.RemoteAddr(), Why: session.ByLimit, Cause: errDiscarded})
 	}
 	return false
 }

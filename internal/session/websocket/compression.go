@@ -68,7 +68,7 @@ func (c *compression) mayPass(s *Conn) bool {
 // decode validates a compressed message, and returns its content in a pooled buffer, which the caller must release
 // even after an error. The buffer is nil if the message can be forwarded without being decompressed.
 func (c *compression) decode(s *Conn, op wsproto.Opcode, deflated []byte, pause wsproto.Pause) (*buffers.Buffer, error) {
-	if c.mayPass(s) && c.harmless(op, deflated, pause) && c.mayPass(s) {
+	if c.mayPass(s) && c.isKnownValid(op, deflated, pause) && c.mayPass(s) {
 		// The receiver is checked twice, because it may have changed while c.harmless yielded to the event loop.
 		return nil, nil
 	}
@@ -111,9 +111,9 @@ func (c *compression) inflate(deflated []byte, pause wsproto.Pause) (*buffers.Bu
 	return out, err
 }
 
-// harmless reports whether a compressed message is certain to pass the size and UTF-8 checks, without decompressing it
+// isKnownValid reports whether a compressed message is certain to pass the size and UTF-8 checks, without decompressing it
 // into memory.
-func (c *compression) harmless(op wsproto.Opcode, deflated []byte, pause wsproto.Pause) bool {
+func (c *compression) isKnownValid(op wsproto.Opcode, deflated []byte, pause wsproto.Pause) bool {
 	ascii, ok := wsproto.MeasurePaced(deflated, c.limits.MaxMessage, pause)
 	passesUTF8Check := ascii || op != wsproto.OpText || c.limits.NoUTF8
 	return ok && passesUTF8Check
@@ -121,15 +121,15 @@ func (c *compression) harmless(op wsproto.Opcode, deflated []byte, pause wsproto
 
 // PassDeflated makes a client's connection deliver its messages still compressed if the backend connection has
 // negotiated compression too. The other direction needs no such switch.
-func PassDeflated(near, far session.Channel) {
-	if n := Of(near); n != nil && !n.IsLink() && n.extra != nil && n.extra.deflate != nil {
-		n.extra.deflate.passes = Deflates(far)
+func PassDeflated(client, backend session.Channel) {
+	if n := Of(client); n != nil && !n.IsLink() && n.extra != nil && n.extra.deflate != nil {
+		n.extra.deflate.passes = Deflates(backend)
 	}
 }
 
 // Deflates reports whether a backend connection, which may be nil, has negotiated permessage-deflate.
-func Deflates(far session.Channel) bool {
-	s := Of(far)
+func Deflates(backend session.Channel) bool {
+	s := Of(backend)
 	return s != nil && s.isBackend() && s.extra.dialed.deflates
 }
 

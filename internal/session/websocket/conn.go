@@ -64,13 +64,13 @@ func (s *Conn) begin(u *session.Upgrade) {
 	r := s.Route()
 	s.Worker().RecordArrival(s, u)
 	if u.Deflate {
-		s.more().deflate = newCompression(&r.Options)
+		s.ensureExtra().deflate = newCompression(&r.Options)
 	}
 	if u.Extensions.PingPong || u.Extensions.Idle > 0 {
-		s.more().ext = &extension{granted: u.Extensions, lastWrite: s.Worker().Ticks()}
+		s.ensureExtra().ext = &extension{granted: u.Extensions, lastWrite: s.Worker().Ticks()}
 	}
 	if u.Since != nil {
-		s.more().marks = true
+		s.ensureExtra().marks = true
 	}
 	s.silence.heard(s.Worker())
 	r.Tune(s.t)
@@ -97,7 +97,7 @@ func (s *Conn) Connection() session.Transport { return s.t }
 func (s *Conn) Served() any { return s.recv.Pair() }
 
 // HasBacklog reports whether outgoing bytes are queued because the peer reads too slowly.
-func (s *Conn) HasBacklog() bool { return session.IsBehind(s.t) || s.Over() }
+func (s *Conn) HasBacklog() bool { return session.IsBehind(s.t) || s.Congested() }
 
 // IsWaiting reports whether a reload must postpone moving the session, as while its backend is being dialed.
 func (s *Conn) IsWaiting() bool { return s.recv.IsWaiting() }
@@ -139,8 +139,8 @@ func asConn(c session.Session) *Conn {
 	return s
 }
 
-// more returns s.extra, and allocates it on first use.
-func (s *Conn) more() *extra {
+// ensureExtra returns s.extra, and allocates it on first use.
+func (s *Conn) ensureExtra() *extra {
 	if s.extra == nil {
 		s.extra = new(extra)
 	}
@@ -229,7 +229,7 @@ func (s *Conn) frame(f *wsproto.Frame) {
 		s.silence.heard(s.Worker())
 	}
 	if f.Op.Control() {
-		if s.gather(f, maxControl) {
+		if s.bufferFrame(f, maxControl) {
 			s.onControl(f)
 			s.release()
 		}
@@ -244,7 +244,7 @@ func (s *Conn) frame(f *wsproto.Frame) {
 		s.Fail(errFragments)
 		return
 	}
-	if s.gather(f, maxHeld) {
+	if s.bufferFrame(f, maxHeld) {
 		s.deliver(f)
 		s.release()
 	}
@@ -263,9 +263,9 @@ func (s *Conn) deliver(f *wsproto.Frame) {
 	}
 }
 
-// gather reports whether f can be handled now, because it is complete or larger than limit. Otherwise gather buffers
+// bufferFrame reports whether f can be handled now, because it is complete or larger than limit. Otherwise gather buffers
 // the chunk. When the last chunk arrives, f becomes the whole frame, which is valid until release.
-func (s *Conn) gather(f *wsproto.Frame, limit int64) bool {
+func (s *Conn) bufferFrame(f *wsproto.Frame, limit int64) bool {
 	if f.Whole() || f.Len > limit {
 		return true
 	}
@@ -301,7 +301,7 @@ func (s *Conn) Closed(err error) {
 	s.lose(err)
 	s.release()
 	if x := s.extra; x != nil {
-		x.settle()
+		x.clearDeferred()
 		if x.deflate != nil {
 			x.deflate.release()
 			x.deflate.out.release()
@@ -343,8 +343,8 @@ func (s *Conn) Resume() {
 	s.t.Resume()
 }
 
-// Over reports whether the send queue is above its high-water mark.
-func (s *Conn) Over() bool { return s.t.Over() && s.NoteFull(s.t) }
+// Congested reports whether the send queue is above its high-water mark.
+func (s *Conn) Congested() bool { return s.t.Congested() && s.NoteFull(s.t) }
 
 // SetHighWater sets the size of the send queue, in bytes, above which backpressure applies.
 func (s *Conn) SetHighWater(n int) { s.t.SetHighWater(n) }

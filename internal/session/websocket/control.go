@@ -84,8 +84,8 @@ func (s *Conn) ping() {
 	s.control(wsproto.OpPing, s.ownPing())
 }
 
-// answered records the round-trip time of the gateway's Ping.
-func (s *Conn) answered() {
+// observeRTT records the round-trip time of the gateway's Ping.
+func (s *Conn) observeRTT() {
 	if at, ok := s.loop().pinged[&s.Entry]; ok {
 		s.Tally.RTT.Observe(time.Since(at))
 		delete(s.loop().pinged, &s.Entry)
@@ -97,7 +97,7 @@ func (s *Conn) answered() {
 func (s *Conn) pong(f *wsproto.Frame) {
 	switch {
 	case s.State != session.StateOpen:
-	case s.out.inFrame || s.t.Over():
+	case s.out.inFrame || s.t.Congested():
 		s.deferPong(f.Data)
 	case s.isBackend():
 		s.control(wsproto.OpPong, f.Data)
@@ -125,7 +125,7 @@ func (s *Conn) control(op wsproto.Opcode, payload []byte) {
 
 // deferPong saves a Pong to be sent later, replacing any Pong saved earlier.
 func (s *Conn) deferPong(payload []byte) {
-	x := s.more()
+	x := s.ensureExtra()
 	x.pong = buffers.Set(x.pong, payload)
 }
 
@@ -149,11 +149,11 @@ func (s *Conn) flushControl() {
 	if x.pong != nil {
 		s.control(wsproto.OpPong, x.pong.B)
 	}
-	x.settle()
+	x.clearDeferred()
 }
 
-// settle clears the deferred Ping and Pong.
-func (x *extra) settle() {
+// clearDeferred clears the deferred Ping and Pong.
+func (x *extra) clearDeferred() {
 	buffers.Put(x.pong)
 	x.ping, x.pong = false, nil
 }

@@ -28,10 +28,10 @@ type meteredConn struct {
 	isStalled bool
 }
 
-func (s *meteredConn) Write(p []byte) { s.written += len(p) }
-func (s *meteredConn) Send(p []byte)  { s.Write(p) }
-func (s *meteredConn) Lend(p []byte)  { s.Write(p) }
-func (s *meteredConn) Over() bool     { return s.isStalled && s.written > highWater }
+func (s *meteredConn) Write(p []byte)  { s.written += len(p) }
+func (s *meteredConn) Send(p []byte)   { s.Write(p) }
+func (s *meteredConn) Lend(p []byte)   { s.Write(p) }
+func (s *meteredConn) Congested() bool { return s.isStalled && s.written > highWater }
 
 // A costRig is one client of a loop.
 type costRig struct {
@@ -45,7 +45,7 @@ type costRig struct {
 func newCostRig(route *session.Route, u *session.Upgrade) *costRig {
 	g := new(costRig)
 	g.worker, g.loop = sessiontest.NewWorker()
-	g.worker.CutOff = func(c session.Cutoff) { g.cutoffs = append(g.cutoffs, c) }
+	g.worker.OnCutoff = func(c session.Cutoff) { g.cutoffs = append(g.cutoffs, c) }
 	g.ws = Accept(g.worker, g, route, u)
 	return g
 }

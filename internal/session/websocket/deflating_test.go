@@ -27,7 +27,7 @@ func (s *sayer) Open(ch session.Channel, _ *session.Request) session.Receiver { 
 func (s *sayer) Frame(session.Channel, *wsproto.Frame)                        {}
 func (s *sayer) Drained(session.Channel)                                      {}
 func (s *sayer) Closed(session.Channel, wsproto.Code, []byte)                 {}
-func (s *sayer) Keep(session.Passage) (any, bool)                             { return new(sayer), true }
+func (s *sayer) Snapshot(session.Passage) (any, bool)                         { return new(sayer), true }
 func (s *sayer) Continue(ch session.Channel, _ any, _ session.Passage) session.Receiver {
 	return s.Open(ch, nil)
 }
@@ -190,12 +190,12 @@ func TestCompressedMessageGoesOn(t *testing.T) {
 		sent := bytes.Clone(c.Out.Bytes())
 
 		p := new(looptest.Passage[session.Transport])
-		what, ok := ws.Keep(p)
-		if !ok || !what.(*KeptWebSocket).Busy() {
+		what, ok := ws.Snapshot(p)
+		if !ok || !what.(*WebSocketSnapshot).Busy() {
 			t.Fatalf("kept %v, or is not busy", ok)
 		}
 		route.Options.Plain = true
-		looptest.Carried(t, what).(*KeptWebSocket).Continue(session.NewWorker(loop, 0, 0), &session.Kept{What: what}, route, p)
+		looptest.Carried(t, what).(*WebSocketSnapshot).Continue(session.NewWorker(loop, 0, 0), &session.Snapshot{What: what}, route, p)
 		s.sayFrom(wsproto.OpText, true, text, said, 50_000)
 		s.say(wsproto.OpText, true, text, len(text))
 		sent = append(sent, p.Conns[0].Out.Bytes()...)

@@ -48,9 +48,9 @@ func (h *halfSentFrame) ws() *Conn { return h.ch.(*Conn) }
 // upgrade moves the session to a new worker by its snapshot.
 func (h *halfSentFrame) upgrade(t *testing.T) {
 	p := new(looptest.Passage[session.Transport])
-	kept, _ := h.ws().Keep(p)
+	kept, _ := h.ws().Snapshot(p)
 	h.earlier = append(h.earlier, h.conn.Out.Bytes()...)
-	looptest.Carried(t, kept).(*KeptWebSocket).Continue(session.NewWorker(h.loop, 0, 0), &session.Kept{What: kept}, h.ws().Route(), p)
+	looptest.Carried(t, kept).(*WebSocketSnapshot).Continue(session.NewWorker(h.loop, 0, 0), &session.Snapshot{What: kept}, h.ws().Route(), p)
 	h.conn = p.Conns[0]
 }
 

@@ -17,10 +17,10 @@ import (
 // A dialed is the state of a WebSocket to a backend, in which the gateway has the client's role (RFC 6455 §4.1, §5.3).
 type dialed struct {
 	*session.Dialing
-	shake *wsproto.Handshake // shake is the handshake in progress. It is nil once the backend has accepted it.
-	offer *offer             // offer is nil unless the handshake in progress has offered compression.
-	cause error              // cause is why the connection has ended; see [session.Dialed].
-	mask  [4]byte            // mask is the masking key of the data frame that is being sent in chunks.
+	handshake *wsproto.Handshake // handshake is the handshake in progress. It is nil once the backend has accepted it.
+	offer     *offer             // offer is nil unless the handshake in progress has offered compression.
+	cause     error              // cause is why the connection has ended; see [session.Dialed].
+	mask      [4]byte            // mask is the masking key of the data frame that is being sent in chunks.
 	// deflates says that messages may be compressed, without context takeover.
 	deflates bool
 	reached  bool // The backend has accepted the connection.
@@ -52,19 +52,19 @@ var agent = []http1.Field{{Name: []byte("User-Agent"), Value: []byte(http1.Agent
 // Dial opens a WebSocket to a backend with the options d, and offers protocol unless it is empty. recv gets the
 // session's events. The session ends unless the response is a valid 101 or a redirect that d follows.
 func Dial(w *session.Worker, to session.DialInfo, d *session.Dialing, protocol string, recv session.Receiver) *Conn {
-	shake := new(wsproto.Handshake)
+	hs := new(wsproto.Handshake)
 	if protocol != "" {
-		shake.Protocols = []string{protocol}
+		hs.Protocols = []string{protocol}
 	}
-	return DialHandshake(w, to, d, shake, recv)
+	return DialHandshake(w, to, d, hs, recv)
 }
 
 // DialHandshake is like [Dial], but sends the caller's handshake. Its Target (with Host) and its Headers, if set,
 // replace the defaults. If it offers Deflate, recv gets messages still compressed, and may send compressed ones if
 // [Deflates] reports true.
-func DialHandshake(w *session.Worker, to session.DialInfo, d *session.Dialing, shake *wsproto.Handshake, recv session.Receiver) *Conn {
-	if shake.Headers == nil {
-		shake.Headers = agent
+func DialHandshake(w *session.Worker, to session.DialInfo, d *session.Dialing, hs *wsproto.Handshake, recv session.Receiver) *Conn {
+	if hs.Headers == nil {
+		hs.Headers = agent
 	}
 	all := new(struct { // One allocation takes less memory than three.
 		conn   Conn
@@ -73,39 +73,39 @@ func DialHandshake(w *session.Worker, to session.DialInfo, d *session.Dialing, s
 	})
 	s := &all.conn
 	s.Entry, s.recv, s.extra = w.BackendEntry(), recv, &all.extra
-	all.extra.dialed, all.dialed.shake = &all.dialed, shake
+	all.extra.dialed, all.dialed.handshake = &all.dialed, hs
 	s.silence.heard(w)
 	s.dial(w, to, d)
 	return s
 }
 
 func (s *Conn) dial(w *session.Worker, to session.DialInfo, d *session.Dialing) {
-	shake := s.extra.dialed.shake
+	hs := s.extra.dialed.handshake
 	s.extra.dialed.Dialing = d
-	if shake.Target == "" {
-		shake.Host, shake.Target = d.Host, d.Target
+	if hs.Target == "" {
+		hs.Host, hs.Target = d.Host, d.Target
 	}
-	shake.Key, s.extra.dialed.reached = newKey(w), false
-	shake.Deflate = shake.Deflate && d.Offers.Allows(shake.Target, w.Loop.Now())
+	hs.Key, s.extra.dialed.reached = newKey(w), false
+	hs.Deflate = hs.Deflate && d.Offers.Allows(hs.Target, w.Loop.Now())
 	connectTimeout := cmp.Or(d.ConnectTimeout, session.DialTimeout)
 	to.Timeout = connectTimeout
-	if shake.Deflate {
+	if hs.Deflate {
 		if s.extra.dialed.offer == nil {
-			s.extra.dialed.offer = &offer{record: &d.Offers, target: shake.Target}
+			s.extra.dialed.offer = &offer{record: &d.Offers, target: hs.Target}
 		}
-		s.extra.dialed.offer.to = to.Again()
+		s.extra.dialed.offer.to = to.WithoutPacing()
 	}
 	w.Loop.Dial(to, func(t session.Transport) session.Handler {
 		s.t = t
 		l := stateOf(w)
 		var err error
-		l.request, err = shake.Append(l.request[:0])
+		l.request, err = hs.Append(l.request[:0])
 		if err != nil {
 			t.Abort()
 			return s
 		}
 		t.Write(l.request)
-		t.SetTimeout(connectTimeout + w.AnswerTimeout)
+		t.SetTimeout(connectTimeout + w.ResponseTimeout)
 		return handshake{s}
 	})
 }
@@ -122,7 +122,7 @@ func newKey(w *session.Worker) string {
 func (s *Conn) isBackend() bool { return s.extra != nil && s.extra.dialed != nil }
 
 // isHandshaking reports whether the backend has yet to agree to the handshake.
-func (s *Conn) isHandshaking() bool { return s.isBackend() && s.extra.dialed.shake != nil }
+func (s *Conn) isHandshaking() bool { return s.isBackend() && s.extra.dialed.handshake != nil }
 
 // Cause returns the error that ended this backend connection, or nil after a Close frame or a close by the gateway.
 func (s *Conn) Cause() error { return s.extra.dialed.cause }
@@ -173,7 +173,7 @@ func (h handshake) Data(p []byte) {
 	if err == nil && h.redirected(r) {
 		return
 	}
-	if err == nil && r.Status == http.StatusBadRequest && d.shake.Deflate {
+	if err == nil && r.Status == http.StatusBadRequest && d.handshake.Deflate {
 		d.offer.isRefused = true
 		h.redialWithoutDeflate()
 		return
@@ -183,7 +183,7 @@ func (h handshake) Data(p []byte) {
 		if r.Status != http.StatusSwitchingProtocols && h.refused(r, s.in.held.B[n:], false) {
 			return
 		}
-		protocol, err = d.shake.Check(r)
+		protocol, err = d.handshake.Check(r)
 	}
 	if errors.Is(err, wsproto.ErrDeflate) {
 		d.offer.record.NoteUnusable(d.offer.target, s.Worker().Loop.Now())
@@ -199,13 +199,13 @@ func (h handshake) Data(p []byte) {
 		c.HandshakeAccepted(r, protocol)
 	}
 	switch {
-	case d.shake.Deflated:
+	case d.handshake.Deflated:
 		d.offer.record.NoteAgreed(s.Worker().Loop.Now())
 	case d.offer != nil && d.offer.isRefused: // only this success shows that the offer was at fault, and not the client
 		d.offer.record.NoteRefused(d.offer.target, s.Worker().Loop.Now())
 	}
-	d.deflates = d.shake.Deflated
-	d.shake, d.offer = nil, nil
+	d.deflates = d.handshake.Deflated
+	d.handshake, d.offer = nil, nil
 	rest := s.in.held
 	s.in.held = nil
 	s.returnIncoming(s.loop())
@@ -225,8 +225,8 @@ func (h handshake) refused(r *http1.Response, content []byte, ended bool) bool {
 	return c != nil && c.HandshakeRejected(r, content, ended)
 }
 
-// ends passes the buffered part of a rejection to the receiver when the connection ends or times out.
-func (h handshake) ends() {
+// flushRejection passes the buffered part of a rejection to the receiver when the connection ends or times out.
+func (h handshake) flushRejection() {
 	if h.heldBytes() == nil || h.IsReported() {
 		return
 	}
@@ -238,7 +238,7 @@ func (h handshake) ends() {
 
 // EOF fails the handshake, after passing on any partial error response.
 func (h handshake) EOF() {
-	h.ends()
+	h.flushRejection()
 	h.Conn.EOF()
 }
 
@@ -252,13 +252,13 @@ func (h handshake) Timeout() {
 		h.t.SetTimeout(queuePollInterval)
 		return
 	}
-	h.ends()
+	h.flushRejection()
 	h.Conn.Timeout()
 }
 
 // Closed ends the session, after passing on any partial error response.
 func (h handshake) Closed(err error) {
-	h.ends()
+	h.flushRejection()
 	h.Conn.Closed(err)
 }
 
@@ -272,7 +272,7 @@ func (h handshake) redirected(r *http1.Response) bool {
 	}
 	s.release()
 	d.isRedirected = true
-	s.t.SetHandler(leaving{s})
+	s.t.SetHandler(redirectedConn{s})
 	s.t.Pause()
 	d.Redirected(s.Worker(), s.t.RemoteAddr(), to, func(to session.DialInfo, next *session.Dialing) {
 		switch {
@@ -281,31 +281,31 @@ func (h handshake) redirected(r *http1.Response) bool {
 			s.lose(session.ErrRedirected)
 			s.t.Abort()
 		default:
-			d.shake.Target = ""
-			s.again(to, next)
+			d.handshake.Target = ""
+			s.redial(to, next)
 		}
 	})
 	return true
 }
 
-// again aborts the current connection, and dials a new one for the same session.
-func (s *Conn) again(to session.DialInfo, d *session.Dialing) {
+// redial aborts the current connection, and dials a new one for the same session.
+func (s *Conn) redial(to session.DialInfo, d *session.Dialing) {
 	s.t.SetHandler(session.Ignore{})
 	s.t.Abort()
 	s.dial(s.Worker(), to, d)
 }
 
-// leaving ignores the input of a connection that has sent a redirect, until the next one is dialed.
-type leaving struct{ *Conn }
+// redirectedConn ignores the input of a connection that has sent a redirect, until the next one is dialed.
+type redirectedConn struct{ *Conn }
 
 // Data discards what the backend sends after its redirect.
-func (leaving) Data([]byte) {}
+func (redirectedConn) Data([]byte) {}
 
 // redialWithoutDeflate repeats the handshake on a new connection. The receiver learns nothing of the first one, and
 // its response does not count against the backend.
 func (h handshake) redialWithoutDeflate() {
 	d := h.extra.dialed
-	d.shake.Deflate = false
+	d.handshake.Deflate = false
 	h.release()
-	h.again(d.offer.to, d.Dialing)
+	h.redial(d.offer.to, d.Dialing)
 }

@@ -46,7 +46,7 @@ func TestRedirected(t *testing.T) {
 				t.Errorf("asked %q", got)
 			}
 			next.Data([]byte("HTTP/1.1 101 X\r\nUpgrade: websocket\r\nConnection: Upgrade\r\nSec-WebSocket-Accept: " +
-				string(wsproto.AppendAccept(nil, []byte(s.extra.dialed.shake.Key))) + "\r\n\r\n"))
+				string(wsproto.AppendAccept(nil, []byte(s.extra.dialed.handshake.Key))) + "\r\n\r\n"))
 			if h.ch != s || len(h.closed) != 0 {
 				t.Errorf("connected %v, closed %v", h.ch, h.closed)
 			}
@@ -62,7 +62,7 @@ func TestInterimAnswersBeforeTheUpgrade(t *testing.T) {
 		s := Dial(w, session.DialInfo{Addr: netip.MustParseAddrPort("127.0.0.1:1")}, &session.Dialing{Host: "h", Target: "/"}, "", h)
 		answer := "HTTP/1.1 103 Early Hints\r\nLink: </a.css>; rel=preload\r\n\r\nHTTP/1.1 102 Processing\r\n\r\n" +
 			"HTTP/1.1 101 X\r\nUpgrade: websocket\r\nConnection: Upgrade\r\nSec-WebSocket-Accept: " +
-			string(wsproto.AppendAccept(nil, []byte(s.extra.dialed.shake.Key))) + "\r\n\r\n"
+			string(wsproto.AppendAccept(nil, []byte(s.extra.dialed.handshake.Key))) + "\r\n\r\n"
 		for len(answer) > 0 {
 			n := min(len(answer), (len(answer)+pieces-1)/pieces)
 			l.Dials[0].Data([]byte(answer[:n]))

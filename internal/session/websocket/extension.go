@@ -82,7 +82,7 @@ func (e *extension) owe(s *Conn, signal wsx.Signal) {
 }
 
 func (e *extension) pay(s *Conn) {
-	if !e.out.Ready() || s.t.Over() {
+	if !e.out.Ready() || s.t.Congested() {
 		return
 	}
 	w := s.Worker()

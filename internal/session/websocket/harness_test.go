@@ -21,7 +21,7 @@ func (e *echoService) Open(session.Channel, *session.Request) session.Receiver {
 }
 func (e *echoService) Frame(ch session.Channel, f *wsproto.Frame) {
 	ch.SendFrame(f)
-	if ch.Over() {
+	if ch.Congested() {
 		ch.Pause()
 	}
 }

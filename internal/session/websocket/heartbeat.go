@@ -44,7 +44,7 @@ func (h *heartbeat) Frame(ch session.Channel, f *wsproto.Frame) {
 		h.Receiver.Frame(ch, f)
 		return
 	}
-	if maySignal(h.ws) && !ch.Over() {
+	if maySignal(h.ws) && !ch.Congested() {
 		ch.SendFrame(f)
 	}
 }

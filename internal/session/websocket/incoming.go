@@ -20,7 +20,7 @@ var incomingPool = sync.Pool{New: func() any { return new(incoming) }}
 
 // borrowIncoming takes a reusable frame decoder state and stores it in s.in, which must be nil.
 func (s *Conn) borrowIncoming(l *loopState) {
-	s.in, l.spareIncoming = l.spareIncoming, nil
+	s.in, l.freeIncoming = l.freeIncoming, nil
 	if s.in == nil {
 		s.in = incomingPool.Get().(*incoming)
 	}
@@ -34,8 +34,8 @@ func (s *Conn) returnIncoming(l *loopState) {
 	}
 	s.in, in.dec = nil, wsproto.Decoder{}
 	switch {
-	case l.spareIncoming == nil:
-		l.spareIncoming = in
+	case l.freeIncoming == nil:
+		l.freeIncoming = in
 	case checked.Enabled:
 		checked.Hold(in)
 	default:

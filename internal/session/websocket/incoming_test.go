@@ -40,7 +40,7 @@ func TestIdleBackendConnectionHasNoDecoder(t *testing.T) {
 	if s.in != nil {
 		t.Error("it keeps a decoder after the handshake")
 	}
-	if new(KeptWebSocket).restore(s); s.in != nil {
+	if new(WebSocketSnapshot).restore(s); s.in != nil {
 		t.Error("it keeps a decoder after it is restored from a snapshot")
 	}
 }

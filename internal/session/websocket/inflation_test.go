@@ -22,7 +22,7 @@ type collector struct {
 
 func (c *collector) Open(session.Channel, *session.Request) session.Receiver         { return c }
 func (c *collector) Continue(session.Channel, any, session.Passage) session.Receiver { return c }
-func (c *collector) Keep(session.Passage) (any, bool)                                { return nil, true }
+func (c *collector) Snapshot(session.Passage) (any, bool)                            { return nil, true }
 func (c *collector) Frame(_ session.Channel, f *wsproto.Frame) {
 	c.messages = append(c.messages, string(f.Data))
 }
@@ -151,12 +151,12 @@ func TestInflationSurvivesAnUpgrade(t *testing.T) {
 	conn.Handler.Data(longThenShort())
 	loop.Turn()
 	passage := new(looptest.Passage[session.Transport])
-	kept, ok := old.Keep(ws, passage)
+	kept, ok := old.Snapshot(ws, passage)
 	if !ok {
 		t.Fatal("the WebSocket cannot be kept")
 	}
 	loop = new(looptest.Loop[session.Transport])
-	looptest.Carried(t, kept.What).(*KeptWebSocket).Continue(session.NewWorker(loop, 0, 0), kept, route, passage)
+	looptest.Carried(t, kept.What).(*WebSocketSnapshot).Continue(session.NewWorker(loop, 0, 0), kept, route, passage)
 	loop.Settle()
 	conn = passage.Conns[0]
 	if want := []string{"long", "short"}; !slices.Equal(service.messages, want) || conn.Paused {

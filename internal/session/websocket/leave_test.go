@@ -29,7 +29,7 @@ func TestBatchesDoNotDependOnTheNumberOfLoops(t *testing.T) {
 				}
 				var tapes []*sessiontest.Tape
 				for i := range clients {
-					tapes = append(tapes, accept(workers[i%size.busy], route, &session.Upgrade{Mover: "abc", Arrival: session.Returns}))
+					tapes = append(tapes, accept(workers[i%size.busy], route, &session.Upgrade{MoveToken: "abc", Arrival: session.Returns}))
 				}
 				for round := range clients / batch {
 					for leave(workers); len(loop.Posts) > 0; {

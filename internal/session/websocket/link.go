@@ -82,7 +82,7 @@ func AcceptLink(w *session.Worker, t session.Transport, r *session.Route, deflat
 	s := &Conn{Entry: w.LinkEntry(r), t: t, recv: recv}
 	t.SetHandler(s)
 	if deflate {
-		s.more().deflate = newCompression(&r.Options)
+		s.ensureExtra().deflate = newCompression(&r.Options)
 	}
 	s.silence.heard(w)
 	s.applyOptions(r)
@@ -121,7 +121,7 @@ func (s *Conn) finishLink(code wsproto.Code, reason []byte, cause error) {
 
 // RestoreResumableConn restores the client connection of a resumable session after a binary upgrade, with recv as its receiver. It
 // returns nil if the connection was not inherited.
-func (k *KeptWebSocket) RestoreResumableConn(w *session.Worker, r *session.Route, recv LinkReceiver, p session.Passage) (s *Conn) {
+func (k *WebSocketSnapshot) RestoreResumableConn(w *session.Worker, r *session.Route, recv LinkReceiver, p session.Passage) (s *Conn) {
 	p.Continue(k.Transport, func(t session.Transport) session.Handler {
 		s = &Conn{Entry: w.LinkEntry(r), t: t, recv: recv}
 		s.State = k.State

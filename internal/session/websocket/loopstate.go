@@ -13,11 +13,11 @@ import (
 type loopState struct {
 	worker *session.Worker
 
-	reply         reply
-	maskKept      wsproto.Limits   // maskKept is scratch space for decoder limits that leave the payload masked.
-	chunks        [2]wsproto.Frame // chunks is scratch space for the frames that an extension has unescaped.
-	spareIncoming *incoming        // spareIncoming is a reusable decoder state. It is nil while borrowed.
-	inflations    inflationQueue
+	reply        reply
+	maskedLimits wsproto.Limits   // maskedLimits is scratch space for decoder limits that leave the payload masked.
+	chunks       [2]wsproto.Frame // chunks is scratch space for the frames that an extension has unescaped.
+	freeIncoming *incoming        // freeIncoming is a reusable decoder state. It is nil while borrowed.
+	inflations   inflationQueue
 
 	request  []byte         // request is scratch space for a handshake request to a backend.
 	response http1.Response // response is scratch space for parsing a backend's handshake response.
@@ -38,6 +38,6 @@ func stateOf(w *session.Worker) *loopState {
 func newLoopState(w *session.Worker) *loopState {
 	l := &loopState{worker: w, pinged: make(map[*session.Entry]time.Time), pendingPings: make(map[*Conn]pendingPings)}
 	w.WebSockets = l
-	w.Reuse.OnPanic(func() { l.reply, l.chunks, l.spareIncoming = reply{}, [2]wsproto.Frame{}, nil })
+	w.Reuse.OnPanic(func() { l.reply, l.chunks, l.freeIncoming = reply{}, [2]wsproto.Frame{}, nil })
 	return l
 }

@@ -25,7 +25,7 @@ func TestMoverIsAWordOfTheClient(t *testing.T) {
 		if _, err := r.Parse([]byte(head), http1.Limits{}); err != nil {
 			t.Fatal(err)
 		}
-		if got := session.Mover(&r); got != want {
+		if got := session.MoveToken(&r); got != want {
 			t.Errorf("%q: %q, want %q", head, got, want)
 		}
 	}
@@ -39,7 +39,7 @@ func TestSendAway(t *testing.T) {
 	route, _ := echoRoute()
 	var movers, others []*sessiontest.Tape
 	for range 3 {
-		movers = append(movers, accept(w, route, &session.Upgrade{Mover: "abc"}))
+		movers = append(movers, accept(w, route, &session.Upgrade{MoveToken: "abc"}))
 		others = append(others, upgraded(w, route))
 	}
 	told := func(list []*sessiontest.Tape, what []byte) (n int) {
@@ -77,7 +77,7 @@ func TestMoveIsAskedBetweenMessages(t *testing.T) {
 	l := &listener{}
 	route, _ := echoRoute()
 	route.Service = l
-	c := accept(w, route, &session.Upgrade{Mover: "abc"})
+	c := accept(w, route, &session.Upgrade{MoveToken: "abc"})
 	l.ch.SendFrame(&wsproto.Frame{Op: wsproto.OpText, Len: 3, Data: []byte("one")})
 	c.Take()
 	session.MoveSome([]*session.Worker{w}, 1)
@@ -99,10 +99,10 @@ func TestMoveIsAskedBetweenMessages(t *testing.T) {
 func TestReleaseCountsWhoIsLeaving(t *testing.T) {
 	w, loop := sessiontest.NewWorker()
 	route, _ := echoRoute()
-	direct := accept(w, route, &session.Upgrade{Mover: "abc"})
+	direct := accept(w, route, &session.Upgrade{MoveToken: "abc"})
 	var movers []*sessiontest.Tape
 	for range 10 {
-		movers = append(movers, accept(w, route, &session.Upgrade{Mover: "abc", Arrival: session.Returns}))
+		movers = append(movers, accept(w, route, &session.Upgrade{MoveToken: "abc", Arrival: session.Returns}))
 	}
 	var sent atomic.Int64
 	for range 3 {
@@ -126,7 +126,7 @@ func TestSendBack(t *testing.T) {
 	w, loop := sessiontest.NewWorker()
 	w.Loop = inlineLoop{loop}
 	route, _ := echoRoute()
-	mover := accept(w, route, &session.Upgrade{Mover: "abc"})
+	mover := accept(w, route, &session.Upgrade{MoveToken: "abc"})
 	var all []*sessiontest.Tape
 	for range 6 {
 		all = append(all, upgraded(w, route))

@@ -63,7 +63,7 @@ func farLeg(t *testing.T, inactivity time.Duration) *leg {
 	c := l.Dials[0]
 	c.Take()
 	c.Data([]byte("HTTP/1.1 101 X\r\nUpgrade: websocket\r\nConnection: Upgrade\r\nSec-WebSocket-Accept: " +
-		string(wsproto.AppendAccept(nil, []byte(s.extra.dialed.shake.Key))) + "\r\n\r\n"))
+		string(wsproto.AppendAccept(nil, []byte(s.extra.dialed.handshake.Key))) + "\r\n\r\n"))
 	if h.ch == nil {
 		t.Fatal("not connected")
 	}
@@ -248,7 +248,7 @@ func TestUnpinged(t *testing.T) {
 func TestNativePingWithExtension(t *testing.T) {
 	g := nearLeg(t, 0)
 	ws := g.ch.(*Conn)
-	ws.more().ext = &extension{granted: wsx.Extensions{PingPong: true}}
+	ws.ensureExtra().ext = &extension{granted: wsx.Extensions{PingPong: true}}
 	p := payload(100_000, 9)
 	g.ch.SendFrame(chunk(p, 0, 60_000))
 	g.says(wsproto.OpPing, "native")

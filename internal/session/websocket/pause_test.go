@@ -30,7 +30,7 @@ func TestALatePingHasAllItsTime(t *testing.T) {
 func TestAPauseAdvancesThePromisedHeartbeat(t *testing.T) {
 	g := nearLeg(t, time.Hour)
 	s := g.ch.(*Conn)
-	s.more().ext = &extension{granted: wsx.Extensions{Idle: time.Minute}, lastWrite: s.Worker().Ticks()}
+	s.ensureExtra().ext = &extension{granted: wsx.Extensions{Idle: time.Minute}, lastWrite: s.Worker().Ticks()}
 	s.SendHeartbeatEarlier(50 * time.Second)
 	if g.Tape.Timeout > session.Tick {
 		t.Errorf("the timer is set for %v", g.Tape.Timeout)

@@ -117,7 +117,7 @@ func (s *Conn) onPing(f *wsproto.Frame) {
 	}
 	// A resumable client pings to test its connection. Answer at once, because reconnecting would not help against a busy
 	// backend.
-	if s.IsLink() && !s.t.Over() {
+	if s.IsLink() && !s.t.Congested() {
 		s.sendPong(s.ownPing())
 	}
 	p := s.loop().pendingPings[to]
@@ -189,7 +189,7 @@ func (s *Conn) onPong(payload []byte) (isAnswer bool) {
 	if hops := hopCount(payload); hops != nil {
 		if *hops == 0 {
 			s.onSignOfLife()
-			s.answered()
+			s.observeRTT()
 			if s.loop().pendingPings[s].isOvertaken {
 				s.answerPendingPing()
 			}
@@ -197,7 +197,7 @@ func (s *Conn) onPong(payload []byte) (isAnswer bool) {
 		}
 		*hops--
 	} else if !s.forwardsPings() {
-		s.answered()
+		s.observeRTT()
 	}
 	to := s.takePendingPing(payload) // A pending Ping gets its Pong even if a reload has turned forwarding off since.
 	isAnswer = to != nil

@@ -88,7 +88,7 @@ func (s *Conn) reportUpload(n int) {
 // reportPause sends periodic progress reports while reading from the client is paused. The client's heartbeats go
 // unanswered during the pause, so the client would otherwise take the connection for dead.
 func (s *Conn) reportPause() {
-	if !s.HasProgress() || s.more().reportsPause {
+	if !s.HasProgress() || s.ensureExtra().reportsPause {
 		return
 	}
 	s.extra.reportsPause = true
@@ -102,7 +102,7 @@ func (s *Conn) reportPause() {
 }
 
 func (s *Conn) sendSignOfLife() {
-	if s.State != session.StateOpen || s.t.Over() {
+	if s.State != session.StateOpen || s.t.Congested() {
 		return
 	}
 	if !s.report(0) {

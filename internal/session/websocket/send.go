@@ -264,7 +264,7 @@ func (s *Conn) keepingMask(limits *wsproto.Limits) *wsproto.Limits {
 	if r := s.recv.Pair(); r == nil || s.extra != nil || s.heartbeat() != nil || !r.CanForwardMasked(s) {
 		return limits
 	}
-	kept := &s.loop().maskKept
+	kept := &s.loop().maskedLimits
 	*kept = *limits
 	kept.KeepMask = true
 	return kept

@@ -182,12 +182,12 @@ func (s *Conn) Timeout() {
 // if data is queued.
 func (s *Conn) isReading() bool {
 	if s.extra != nil {
-		return s.extra.reading.Look(s.Worker(), s.t)
+		return s.extra.reading.Check(s.Worker(), s.t)
 	}
 	var first session.ReadProgress
-	first.Look(s.Worker(), s.t)
+	first.Check(s.Worker(), s.t)
 	if first.IsBehind() {
-		s.more().reading = first
+		s.ensureExtra().reading = first
 	}
 	return false
 }
@@ -201,14 +201,14 @@ func (s *Conn) signal(what wsx.Signal) {
 	case s.textPings():
 		s.extra.ext.owe(s, what)
 	case what == wsx.Ping:
-		if s.out.inFrame || s.t.Over() {
-			s.more().ping = true
+		if s.out.inFrame || s.t.Congested() {
+			s.ensureExtra().ping = true
 		} else {
 			s.ping()
 		}
 	case !s.out.inFrame:
 		s.control(wsproto.OpPong, nil)
-	case s.more().pong == nil:
+	case s.ensureExtra().pong == nil:
 		s.deferPong(nil)
 	}
 }
@@ -216,7 +216,7 @@ func (s *Conn) signal(what wsx.Signal) {
 // isPingBlocked reports whether our Ping is stuck behind an unfinished outgoing frame through no fault of the peer,
 // which is reading and is not in the middle of a message itself.
 func (s *Conn) isPingBlocked() bool {
-	return s.extra != nil && s.extra.ping && !s.t.Over() && s.decoder().Idle()
+	return s.extra != nil && s.extra.ping && !s.t.Congested() && s.decoder().Idle()
 }
 
 // Silence returns the time since the peer's last sign of life.

@@ -105,7 +105,7 @@ func (p *Plan) parseFront(answer string) (f front, err error) {
 	if err != nil || u.Hostname() == "" || u.User != nil || u.RawQuery != "" || u.Fragment != "" || strings.ContainsAny(strings.TrimPrefix(u.Hostname(), anySubdomain), "*_ ${}") {
 		return f, fmt.Errorf("%q is not an address; write one like %s or wss://gw.example.com/", answer, p.Usual())
 	}
-	f = front{Host: asked(u.Hostname()), Port: u.Port(), Path: u.EscapedPath()}
+	f = front{Host: asciiHost(u.Hostname()), Port: u.Port(), Path: u.EscapedPath()}
 	switch u.Scheme {
 	case "wss", "https":
 		f.Secure = true
@@ -147,10 +147,10 @@ func (p *Plan) parseFront(answer string) (f front, err error) {
 	return f, nil
 }
 
-// asked returns host as browsers send it, in lowercase and Punycode: bücher.example is xn--bcher-kva.example.
-func asked(host string) string {
+// asciiHost returns host as browsers send it, in lowercase and Punycode: bücher.example is xn--bcher-kva.example.
+func asciiHost(host string) string {
 	if domain, ok := strings.CutPrefix(host, anySubdomain); ok {
-		return anySubdomain + asked(domain)
+		return anySubdomain + asciiHost(domain)
 	}
 	if name, err := idna.Lookup.ToASCII(host); err == nil {
 		host = name

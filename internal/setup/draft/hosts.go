@@ -21,10 +21,10 @@ func (p *Plan) Hosts(answer string) error {
 	hosts := words(answer)
 	bare := make([]string, len(hosts))
 	for i, h := range hosts {
-		hosts[i] = asked(h)
+		hosts[i] = asciiHost(h)
 		bare[i] = hosts[i]
 		if host, _, err := net.SplitHostPort(h); err == nil {
-			bare[i] = asked(host)
+			bare[i] = asciiHost(host)
 		}
 	}
 	if !slices.Equal(bare, hosts) {

@@ -15,13 +15,13 @@ func (p *Plan) Pages(answer string) error {
 	p.Origins = nil
 	for _, o := range words(answer) {
 		u, err := url.Parse(o)
-		if site, fits := siteOf(o); fits && site != strings.TrimSuffix(o, "/") {
+		if site, fits := originOf(o); fits && site != strings.TrimSuffix(o, "/") {
 			return correct(strings.Replace(answer, o, site, 1), "%q is not an origin, which has a scheme and no path", o)
 		}
 		if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" || u.Path != "" && u.Path != "/" || u.RawQuery != "" || u.Fragment != "" {
 			return fmt.Errorf("%q is not an origin; give a scheme and a host without a path: https://www.example.com", o)
 		}
-		o = u.Scheme + "://" + strings.Replace(u.Host, u.Hostname(), asked(u.Hostname()), 1)
+		o = u.Scheme + "://" + strings.Replace(u.Host, u.Hostname(), asciiHost(u.Hostname()), 1)
 		if _, err := conf.ParsePattern(o); err != nil {
 			return err
 		}
@@ -51,8 +51,8 @@ func (p *Plan) PageMethods() string {
 	return p.pageMethods
 }
 
-// siteOf extracts the web origin from a URL or a bare host name, to suggest a correction.
-func siteOf(text string) (site string, ok bool) {
+// originOf extracts the web origin from a URL or a bare host name, to suggest a correction.
+func originOf(text string) (site string, ok bool) {
 	if !strings.Contains(text, "://") {
 		text = "https://" + text
 	}

@@ -15,7 +15,7 @@ import (
 func awaitTakers(c *Cluster, m *Member, wantReady, wantDelayed int) {
 	c.T.Helper()
 	c.Within(time.Minute, fmt.Sprintf("%s has %d ready and %d delayed takers", m.ID, wantReady, wantDelayed), func() bool {
-		ready, delayed := m.Takers()
+		ready, delayed := m.AvailablePeers()
 		return ready == wantReady && delayed == wantDelayed
 	})
 }

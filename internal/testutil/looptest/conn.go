@@ -41,7 +41,7 @@ func (c *Conn) Lend(p []byte)              { c.Write(p) }
 func (c *Conn) Pending() int               { return 0 }
 func (c *Conn) Sending() bool              { return c.Queued > 0 }
 func (c *Conn) Backlog() (int64, bool)     { return -int64(c.Queued), c.Queued > 0 }
-func (c *Conn) Over() bool                 { return c.Full }
+func (c *Conn) Congested() bool            { return c.Full }
 func (c *Conn) SetLimit(int)               {}
 func (c *Conn) SetHighWater(n int)         { c.HighWater = n }
 func (c *Conn) Pause()                     { c.Paused = true }

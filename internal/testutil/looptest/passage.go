@@ -13,7 +13,7 @@ import (
 type Passage[T any] struct{ Conns []*Conn }
 
 // Keep takes t, which is a [Conn], unless that is still being dialled.
-func (p *Passage[T]) Keep(t T) (int, bool) {
+func (p *Passage[T]) Save(t T) (int, bool) {
 	c := any(t).(*Conn)
 	if c.Dialling {
 		return 0, false

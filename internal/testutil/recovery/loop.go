@@ -194,7 +194,7 @@ func (c *conn) Lend(p []byte)                { c.Write(p) }
 func (c *conn) CloseFast()                   { c.Close() }
 func (c *conn) SetHandler(h session.Handler) { c.handler = h }
 func (*conn) Pending() int                   { return 0 }
-func (*conn) Over() bool                     { return false }
+func (*conn) Congested() bool                { return false }
 func (*conn) SetHighWater(int)               {}
 func (*conn) SetLimit(int)                   {}
 func (c *conn) RemoteAddr() netip.AddrPort   { return c.remote }

@@ -33,7 +33,7 @@ func (*Stub) Describe(*session.About)                      {}
 func (*Stub) HasBacklog() bool                             { return false }
 func (*Stub) IsWaiting() bool                              { return false }
 func (*Stub) Reassign(*session.Route, session.ClaimHolder) {}
-func (*Stub) Keep(session.Passage) (any, bool)             { return nil, false }
+func (*Stub) Snapshot(session.Passage) (any, bool)         { return nil, false }
 func (*Stub) Evict()                                       {}
 func (*Stub) Revoke(wsproto.Code, string)                  {}
 func (*Stub) SendSignal([]byte) bool                       { return false }
@@ -42,7 +42,7 @@ func (*Stub) Drain(wsproto.Code) bool                      { return false }
 func (*Stub) Close(wsproto.Code, string)                   {}
 func (*Stub) SendFrame(*wsproto.Frame)                     {}
 func (*Stub) SendShared(*session.Shared)                   {}
-func (*Stub) Over() bool                                   { return false }
+func (*Stub) Congested() bool                              { return false }
 func (*Stub) SetHighWater(int)                             {}
 func (*Stub) Pause()                                       {}
 func (*Stub) Resume()                                      {}

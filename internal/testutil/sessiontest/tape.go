@@ -31,7 +31,7 @@ func (t *Tape) Send(p []byte)                { t.Sends++; t.Out.Write(p) }
 func (t *Tape) Lend(p []byte)                { t.lends++; t.Send(p) }
 func (t *Tape) Pending() int                 { return t.Queued }
 func (t *Tape) Backlog() (int64, bool)       { return -int64(t.Queued), t.Queued > 0 }
-func (t *Tape) Over() bool                   { return t.IsOver }
+func (t *Tape) Congested() bool              { return t.IsOver }
 func (t *Tape) SetLimit(n int)               { t.limit = n }
 func (t *Tape) SetHighWater(int)             {}
 func (t *Tape) Pause()                       { t.Paused = true }

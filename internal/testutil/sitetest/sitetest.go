@@ -1,4 +1,4 @@
-// Package sitetest runs a [httpsite.Site] behind a real event loop and HTTP server, for tests.
+// Package sitetest runs a [httpsite.Handler] behind a real event loop and HTTP server, for tests.
 package sitetest
 
 import (
@@ -55,7 +55,7 @@ func Port(route *front.Route) *front.Port {
 }
 
 // ServeSite is [Serve] for a route without options.
-func ServeSite(t testing.TB, s httpsite.Site) *Server { return Serve(t, &front.Route{Site: s}) }
+func ServeSite(t testing.TB, s httpsite.Handler) *Server { return Serve(t, &front.Route{Handler: s}) }
 
 // Dial opens a connection, which times out after a minute and ends with the test, and sends text.
 func (s *Server) Dial(t testing.TB, text string) *net.TCPConn {

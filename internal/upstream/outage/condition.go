@@ -23,7 +23,7 @@ const (
 	minFlaps        = 3                // the minimum number of flaps for Unsteady; a deploy and its rollback cause two
 	minServerErrors = 3                // the minimum number of 5xx responses for Faulty, since a client can provoke one
 	minLateClients  = 2                // the minimum number of late clients for Slow, since one may have sent an expensive request
-	calmTime        = 20 * time.Second // how long Unsteady and Slow outlast their cause, so that the alarm does not flap
+	alarmHoldTime   = 20 * time.Second // how long Unsteady and Slow outlast their cause, so that the alarm does not flap
 	failureExpiry   = 2 * time.Minute  // a failure that has not recurred for this long is ignored
 	rareFailures    = 20               // a failure rate below 1/rareFailures is normal under load, not Unsteady
 )
@@ -54,8 +54,8 @@ type HealthHistory struct {
 	probeFailed  bool        // a probe has confirmed the failure
 	slowAt       time.Time   // when a probe was last slow
 
-	begun bool
-	seen  Totals // the counters at the previous reading
+	begun      bool
+	lastTotals Totals // the counters at the previous reading
 }
 
 // Totals are the counters of a backend since the process started.
@@ -66,11 +66,11 @@ type Totals struct {
 	Abandoned            uint64
 }
 
-// Look records how the counters n have changed since the previous call, and reports whether the backend was used
+// Update records how the counters n have changed since the previous call, and reports whether the backend was used
 // meanwhile. The first call only sets the baseline.
-func (k *HealthHistory) Look(now time.Time, n Totals) (used bool) {
-	old := k.seen
-	k.seen = n
+func (k *HealthHistory) Update(now time.Time, n Totals) (used bool) {
+	old := k.lastTotals
+	k.lastTotals = n
 	if !k.begun {
 		k.begun = true
 		return false
@@ -95,18 +95,18 @@ func (k *HealthHistory) Add(s Sample) {
 		k.samples = append(k.samples, s)
 	}
 	if s.Failed > 0 {
-		k.fails(s.At)
+		k.recordFailure(s.At)
 	}
 	if s.Worked > 0 {
-		k.works()
+		k.recordSuccess()
 	}
 }
 
-func (k *HealthHistory) works() {
+func (k *HealthHistory) recordSuccess() {
 	k.firstFailure, k.lastFailure, k.probeFailed = time.Time{}, time.Time{}, false
 }
 
-func (k *HealthHistory) fails(at time.Time) {
+func (k *HealthHistory) recordFailure(at time.Time) {
 	if k.firstFailure.IsZero() {
 		k.firstFailure = at
 		if n := len(k.flaps); n == 0 || at.Sub(k.flaps[n-1]) >= minFlapGap {
@@ -122,15 +122,15 @@ func (k *HealthHistory) AddSlowProbe(at time.Time) { k.slowAt = at }
 // AddProbe records the result of a probe.
 func (k *HealthHistory) AddProbe(at time.Time, ok bool) {
 	if ok {
-		k.works()
+		k.recordSuccess()
 		return
 	}
 	k.probeFailed = !k.firstFailure.IsZero()
-	k.fails(at)
+	k.recordFailure(at)
 }
 
-// Fails reports whether the backend has failed and not worked since.
-func (k *HealthHistory) Fails() bool { return !k.firstFailure.IsZero() }
+// IsFailing reports whether the backend has failed and not worked since.
+func (k *HealthHistory) IsFailing() bool { return !k.firstFailure.IsZero() }
 
 // Latest returns the newest sample with any traffic if it was taken after since, and otherwise the zero Sample.
 func (k *HealthHistory) Latest(since time.Time) Sample {
@@ -140,8 +140,8 @@ func (k *HealthHistory) Latest(since time.Time) Sample {
 	return Sample{}
 }
 
-// Late reports whether most clients of the last minute, and at least two, have waited for [LateTime] or longer.
-func (k *HealthHistory) Late() bool {
+// IsSlow reports whether most clients of the last minute, and at least two, have waited for [LateTime] or longer.
+func (k *HealthHistory) IsSlow() bool {
 	all := k.sum()
 	return all.Late >= minLateClients && 2*all.Late > all.Timed
 }
@@ -157,15 +157,15 @@ func (k *HealthHistory) sum() (all Sample) {
 	return all
 }
 
-// Judge returns the backend's condition, and when that began. With needsSlowProbe, the backend is Slow only if a probe was
+// Evaluate returns the backend's condition, and when that began. With needsSlowProbe, the backend is Slow only if a probe was
 // slow too. That is for HTTP, where a late response may be a long poll.
-func (k *HealthHistory) Judge(now time.Time, needsSlowProbe bool) (c Condition, since time.Time) {
+func (k *HealthHistory) Evaluate(now time.Time, needsSlowProbe bool) (c Condition, since time.Time) {
 	isConfirmed := k.probeFailed || k.lastFailure.Sub(k.firstFailure) >= confirmGap
-	if k.Fails() && now.Sub(k.lastFailure) < failureExpiry && isConfirmed {
+	if k.IsFailing() && now.Sub(k.lastFailure) < failureExpiry && isConfirmed {
 		return Down, k.firstFailure
 	}
 	all := k.sum()
-	if n := len(k.flaps); n >= minFlaps && now.Sub(k.flaps[n-1]) < calmTime && all.Failed*rareFailures >= all.Worked+all.Failed {
+	if n := len(k.flaps); n >= minFlaps && now.Sub(k.flaps[n-1]) < alarmHoldTime && all.Failed*rareFailures >= all.Worked+all.Failed {
 		return Unsteady, k.flaps[0]
 	}
 	first := func(has func(*Sample) bool) time.Time {
@@ -174,9 +174,9 @@ func (k *HealthHistory) Judge(now time.Time, needsSlowProbe bool) (c Condition, 
 	if all.Errors >= minServerErrors && 2*all.Errors > all.Timed {
 		return Faulty, first(func(s *Sample) bool { return s.Errors > 0 })
 	}
-	hasSlowProbe := !k.slowAt.IsZero() && now.Sub(k.slowAt) < calmTime
+	hasSlowProbe := !k.slowAt.IsZero() && now.Sub(k.slowAt) < alarmHoldTime
 	mayBeLongPolls := needsSlowProbe && !hasSlowProbe
-	if k.Late() && !mayBeLongPolls {
+	if k.IsSlow() && !mayBeLongPolls {
 		return Slow, first(func(s *Sample) bool { return s.Late > 0 })
 	}
 	return "", time.Time{}

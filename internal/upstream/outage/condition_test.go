@@ -57,7 +57,7 @@ func TestCourse(t *testing.T) {
 				k.AddProbe(now, c == 'o')
 			}
 			k.Add(s)
-			c, _ := k.Judge(now, false)
+			c, _ := k.Evaluate(now, false)
 			if word := cmp.Or(string(c), "well"); word != isLogged[len(isLogged)-1] {
 				isLogged = append(isLogged, word)
 			}
@@ -74,15 +74,15 @@ func TestSlowNeedsProof(t *testing.T) {
 	var k HealthHistory
 	now := time.Unix(1e9, 0)
 	k.Add(Sample{At: now, Worked: 3, Timed: 3, Late: 3})
-	if c, _ := k.Judge(now, true); c != "" || !k.Late() {
+	if c, _ := k.Evaluate(now, true); c != "" || !k.IsSlow() {
 		t.Errorf("without a try: %q", c)
 	}
 	k.AddProbe(now, true)
-	if c, _ := k.Judge(now, true); c != "" {
+	if c, _ := k.Evaluate(now, true); c != "" {
 		t.Errorf("after a quick try: %q", c)
 	}
 	k.AddSlowProbe(now)
-	if c, since := k.Judge(now, true); c != Slow || !since.Equal(now) {
+	if c, since := k.Evaluate(now, true); c != Slow || !since.Equal(now) {
 		t.Errorf("after a slow try: %q since %v", c, since)
 	}
 }

@@ -26,15 +26,15 @@ const (
 	logPrecision  = time.Second / 10 // the rounding of an outage's duration in the log; probes are no more precise
 )
 
-// A BackEnd holds the statistics and the outage log of one backend. Its methods are safe for any goroutine, including
+// A Stats holds the statistics and the outage log of one backend. Its methods are safe for any goroutine, including
 // event loops: counting takes a lock only while the backend is failing.
-type BackEnd struct {
-	uri      string
-	share    func() int  // returns the number of clients that share one backend connection; nil if each has its own
-	inOutage atomic.Bool // the backend has failed since it last worked
+type Stats struct {
+	uri           string
+	sharedClients func() int  // returns the number of clients that share one backend connection; nil if each has its own
+	inOutage      atomic.Bool // the backend has failed since it last worked
 	counts
 
-	parent *BackEnd // for the statistics of one address, those of its backend; otherwise nil
+	parent *Stats // for the statistics of one address, those of its backend; otherwise nil
 	addr   netip.AddrPort
 
 	mu       sync.Mutex // guards the fields below
@@ -48,16 +48,16 @@ type BackEnd struct {
 }
 
 // New returns empty statistics for the backend at uri, whose outages go to log.
-func New(log *slog.Logger, uri string) *BackEnd { return &BackEnd{log: log, uri: secrets.Hide(uri)} }
+func New(log *slog.Logger, uri string) *Stats { return &Stats{log: log, uri: secrets.Hide(uri)} }
 
 // NewShared is like New for a backend whose one connection serves all clients. It calls clients for the number of affected
 // clients in each log line.
-func NewShared(log *slog.Logger, uri string, clients func() int) *BackEnd {
-	return &BackEnd{log: log, uri: secrets.Hide(uri), share: clients}
+func NewShared(log *slog.Logger, uri string, clients func() int) *Stats {
+	return &Stats{log: log, uri: secrets.Hide(uri), sharedClients: clients}
 }
 
 // SetLogger replaces the logger, as when a reload has renamed the service.
-func (b *BackEnd) SetLogger(log *slog.Logger) {
+func (b *Stats) SetLogger(log *slog.Logger) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.log = log
@@ -65,10 +65,10 @@ func (b *BackEnd) SetLogger(log *slog.Logger) {
 
 // Failed records and logs a failed connect or a broken connection, and the number of clients that failed as a result. It
 // begins an outage, unless err is [io.EOF] (an orderly close) or only shows an overload.
-func (b *BackEnd) Failed(err error, clients int) { b.Record(err, clients, Logged) }
+func (b *Stats) Failed(err error, clients int) { b.Record(err, clients, Logged) }
 
 // Record is like Failed, but impact decides whether the failure begins an outage and is logged.
-func (b *BackEnd) Record(err error, clients int, impact Impact) {
+func (b *Stats) Record(err error, clients int, impact Impact) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if b.closed {
@@ -102,8 +102,8 @@ func isOverload(err error) bool {
 	return errors.Is(err, ErrNoneFree) || errors.Is(err, ErrBackedUp) || Exhausted(err)
 }
 
-// Works records a success, which ends any outage.
-func (b *BackEnd) Works() {
+// RecordSuccess records a success, which ends any outage.
+func (b *Stats) RecordSuccess() {
 	b.worked.Add(1)
 	if b.probeFailed.Load() {
 		b.probeFailed.Store(false)
@@ -113,7 +113,7 @@ func (b *BackEnd) Works() {
 	}
 }
 
-func (b *BackEnd) recovered() {
+func (b *Stats) recovered() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if b.inOutage.Swap(false) && b.isLogged {
@@ -122,7 +122,7 @@ func (b *BackEnd) recovered() {
 }
 
 // Close stops the recording and logging of failures.
-func (b *BackEnd) Close() {
+func (b *Stats) Close() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.closed = true
@@ -132,21 +132,21 @@ func (b *BackEnd) Close() {
 }
 
 // logFailures logs the failures since the last log line. If there were any, it runs again after logInterval.
-func (b *BackEnd) logFailures() {
+func (b *Stats) logFailures() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if b.err == nil || b.closed {
 		b.timer = nil
 		return
 	}
-	if b.share != nil {
-		b.clients = b.share()
+	if b.sharedClients != nil {
+		b.clients = b.sharedClients()
 	}
-	about := []any{"backend", b.uri, "reason", Reason(b.err), "clients", b.clients}
+	attrs := []any{"backend", b.uri, "reason", Reason(b.err), "clients", b.clients}
 	if errors.Is(b.err, io.EOF) {
-		b.logger().Info("back end ended connections", about...)
+		b.logger().Info("back end ended connections", attrs...)
 	} else {
-		b.logger().Warn("back end failed", about...)
+		b.logger().Warn("back end failed", attrs...)
 		b.isLogged = b.inOutage.Load()
 		if !b.isLogged && !isOverload(b.err) && !b.since.IsZero() { // the outage is over already; since is zero for an overload restored from a snapshot
 			b.logRecovery()
@@ -156,15 +156,15 @@ func (b *BackEnd) logFailures() {
 	b.timer = time.AfterFunc(logInterval, b.logFailures)
 }
 
-func (b *BackEnd) logRecovery() {
-	b.logger().Info("back end works again", "backend", b.uri, "after", Lasted(b.since))
+func (b *Stats) logRecovery() {
+	b.logger().Info("back end works again", "backend", b.uri, "after", FormatElapsed(b.since))
 	b.isLogged = false
 }
 
-// Lasted formats the time since an outage began, for a log line.
-func Lasted(since time.Time) string { return time.Since(since).Round(logPrecision).String() }
+// FormatElapsed formats the time since an outage began, for a log line.
+func FormatElapsed(since time.Time) string { return time.Since(since).Round(logPrecision).String() }
 
-// An Impact says what [BackEnd.Record] does with a failure.
+// An Impact says what [Stats.Record] does with a failure.
 type Impact uint8
 
 // The impacts, from least to greatest.
@@ -175,12 +175,12 @@ const (
 )
 
 // At returns new statistics for one address of b. They use the logger of b, and stop logging when b is closed.
-func (b *BackEnd) At(addr netip.AddrPort) *BackEnd {
-	return &BackEnd{uri: b.uri, parent: b, addr: addr}
+func (b *Stats) At(addr netip.AddrPort) *Stats {
+	return &Stats{uri: b.uri, parent: b, addr: addr}
 }
 
 // logger returns the logger for b. The caller must hold b.mu, which is always locked before the parent's mutex.
-func (b *BackEnd) logger() *slog.Logger {
+func (b *Stats) logger() *slog.Logger {
 	if b.parent == nil {
 		return b.log
 	}

@@ -16,7 +16,7 @@ import (
 
 // recording gives a backend and a function that answers the lines since the last
 // call.
-func recording() (*BackEnd, func() string) {
+func recording() (*Stats, func() string) {
 	var b bytes.Buffer
 	noTime := func(_ []string, a slog.Attr) slog.Attr {
 		if a.Key == slog.TimeKey {
@@ -39,7 +39,7 @@ func TestOncePerMinute(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b, lines := recording()
 		defer b.Close()
-		b.Works()
+		b.RecordSuccess()
 		for range 500 {
 			b.Failed(syscall.ECONNREFUSED, 1)
 		}
@@ -56,8 +56,8 @@ func TestOncePerMinute(t *testing.T) {
 		if got := lines(); strings.Count(got, "\n") != 3 || strings.Count(got, refused) != 3 {
 			t.Errorf("in three minutes\n%swant a line each", got)
 		}
-		b.Works()
-		b.Works()
+		b.RecordSuccess()
+		b.RecordSuccess()
 		if got, want := lines(), `level=INFO msg="back end works again" backend=tcp://broker:1883 after=3m1s`+"\n"; got != want {
 			t.Errorf("at the end %q, want %q", got, want)
 		}
@@ -75,7 +75,7 @@ func TestShortOutage(t *testing.T) {
 		b, lines := recording()
 		defer b.Close()
 		b.Failed(syscall.ECONNREFUSED, 1)
-		b.Works()
+		b.RecordSuccess()
 		time.Sleep(firstLogDelay)
 		synctest.Wait()
 		if got := lines(); !strings.HasPrefix(got, refused+"1\nlevel=INFO msg=\"back end works again\"") {
@@ -90,7 +90,7 @@ func TestOrderlyEnds(t *testing.T) {
 		b, lines := recording()
 		defer b.Close()
 		b.Failed(io.EOF, 1)
-		b.Works()
+		b.RecordSuccess()
 		time.Sleep(firstLogDelay)
 		synctest.Wait()
 		if got, want := lines(), `level=INFO msg="back end ended connections" backend=tcp://broker:1883 reason="it closed the connection" clients=1`+"\n"; got != want {

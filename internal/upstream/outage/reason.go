@@ -49,11 +49,11 @@ func Exhausted(err error) bool {
 // are exhausted or the backends are [Unavailable], and otherwise 502.
 func Status(err error) int {
 	var timeout net.Error
-	var taken Unavailable
+	var unavailable Unavailable
 	switch {
 	case errors.As(err, &timeout) && timeout.Timeout():
 		return http.StatusGatewayTimeout
-	case Exhausted(err), errors.As(err, &taken):
+	case Exhausted(err), errors.As(err, &unavailable):
 		return http.StatusServiceUnavailable
 	}
 	return http.StatusBadGateway
@@ -89,9 +89,9 @@ var reasons = []struct {
 const hostRemedy = "check that its host is up and reachable from this member"
 
 // Remedy returns the advice for a message from [Reason], or "" if there is none to add.
-func Remedy(words string) string {
+func Remedy(message string) string {
 	for _, r := range reasons {
-		if r.words == words {
+		if r.words == message {
 			return r.remedy
 		}
 	}

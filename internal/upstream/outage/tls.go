@@ -67,9 +67,9 @@ func handshakeReason(err error) string {
 	case errors.As(err, &name):
 		return fmt.Sprintf("its certificate is not for %s but for %s", name.Host, hosts(name.Certificate))
 	case errors.As(err, &remote) && remote.Op == "remote error":
-		for alert, words := range alerts {
+		for alert, message := range alerts {
 			if remote.Err.Error() == alert.Error() {
-				return words
+				return message
 			}
 		}
 	case strings.Contains(err.Error(), "tls: server selected unsupported protocol version"):

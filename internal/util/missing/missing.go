@@ -19,10 +19,10 @@ import (
 )
 
 const (
-	// Patience is how long [Await] waits. A system call on a file server that is down may block forever.
-	Patience = time.Second
-	// silence is how long a first attempt may take before its resource is listed as missing.
-	silence = 3 * time.Second
+	// AwaitTimeout is how long [Await] waits. A system call on a file server that is down may block forever.
+	AwaitTimeout = time.Second
+	// slowOpenTimeout is how long a first attempt may take before its resource is listed as missing.
+	slowOpenTimeout = 3 * time.Second
 
 	firstDelay = 100 * time.Millisecond
 	maxDelay   = 2 * time.Second
@@ -135,7 +135,7 @@ func (s *Resources) List() (list []Failure) {
 		case isClosed(p.ended):
 		case p.Err != nil:
 			list = append(list, p.Failure)
-		case time.Since(p.began) >= silence:
+		case time.Since(p.began) >= slowOpenTimeout:
 			list = append(list, Failure{p.Resource, errSilent})
 		}
 	}
@@ -151,11 +151,11 @@ func isClosed(c <-chan struct{}) bool {
 	}
 }
 
-// Await waits until done is closed, but for [Patience] at most.
+// Await waits until done is closed, but for [AwaitTimeout] at most.
 func Await(done <-chan struct{}) {
 	select {
 	case <-done:
-	case <-time.After(Patience):
+	case <-time.After(AwaitTimeout):
 	}
 }
 

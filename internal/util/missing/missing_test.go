@@ -16,7 +16,7 @@ func newResources() *Resources { return New(slog.New(slog.DiscardHandler)) }
 func TestResourceThatOpensIsNeverMissing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newResources()
-		attempted := s.Open(t.Context(), Resource{Open: func() error { time.Sleep(silence / 2); return nil }})
+		attempted := s.Open(t.Context(), Resource{Open: func() error { time.Sleep(slowOpenTimeout / 2); return nil }})
 		if list := s.List(); list != nil {
 			t.Errorf("during the first attempt: %v", list)
 		}
@@ -64,10 +64,10 @@ func TestAttemptThatHangsHoldsNobodyUp(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, began, release := newResources(), time.Now(), make(chan struct{})
 		Await(s.Open(t.Context(), Resource{Open: func() error { <-release; return nil }}))
-		if took := time.Since(began); took != Patience {
-			t.Errorf("waited for %v, want %v", took, Patience)
+		if took := time.Since(began); took != AwaitTimeout {
+			t.Errorf("waited for %v, want %v", took, AwaitTimeout)
 		}
-		time.Sleep(silence)
+		time.Sleep(slowOpenTimeout)
 		if list := s.List(); len(list) != 1 || !errors.Is(list[0].Err, errSilent) {
 			t.Errorf("got %v, want a silent resource", list)
 		}

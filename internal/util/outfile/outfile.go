@@ -11,9 +11,9 @@ import (
 	"path/filepath"
 )
 
-// Stream reports whether name is a device, a pipe or stdout. Such a target has no directory for related files, and no
+// IsStream reports whether name is a device, a pipe or stdout. Such a target has no directory for related files, and no
 // contents to protect from overwriting.
-func Stream(name string) bool {
+func IsStream(name string) bool {
 	info, err := os.Stat(name)
 	return err == nil && (!info.Mode().IsRegular() && !info.IsDir() || isStdout(info))
 }
@@ -28,7 +28,7 @@ func isStdout(info fs.FileInfo) bool {
 func Check(name string, overwrite bool) error {
 	info, err := os.Stat(name)
 	switch {
-	case Stream(name):
+	case IsStream(name):
 		return nil
 	case err == nil && info.IsDir():
 		return fmt.Errorf("%s is a directory; name a file", name)
@@ -60,7 +60,7 @@ func Write(name string, text []byte, mode fs.FileMode, overwrite bool) error {
 		return err
 	}
 	info, err := os.Stat(name)
-	if err == nil && Stream(name) {
+	if err == nil && IsStream(name) {
 		return writeInPlace(name, info, text)
 	}
 	name = target(name)

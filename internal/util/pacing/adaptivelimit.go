@@ -26,10 +26,10 @@ const (
 type adaptiveLimit struct {
 	began  time.Time
 	target time.Duration
-	served fadingCount // the clients served within the last target delay
+	served decayingCount // the clients served within the last target delay
 
-	backlog, earlier int       // the server's backlog when the limit began, and how much of that remains
-	flushedAt        time.Time // when the initial backlog was cleared; zero until then
+	backlog, backlogLeft int       // the server's backlog when the limit began, and how much of that remains
+	flushedAt            time.Time // when the initial backlog was cleared; zero until then
 
 	probes   int
 	unloaded time.Duration // the mean latency of the latest probes
@@ -40,10 +40,10 @@ type adaptiveLimit struct {
 	maxWait time.Duration
 }
 
-func newAdaptiveLimit(now time.Time, e *evidence) adaptiveLimit {
+func newAdaptiveLimit(now time.Time, e *overloadDetector) adaptiveLimit {
 	return adaptiveLimit{
-		began: now, target: e.patience / 3, backlog: e.backlog.size, earlier: e.backlog.size,
-		maxWait: e.outcomesAt(now).longestPatience(),
+		began: now, target: e.clientTimeout / 3, backlog: e.backlog.size, backlogLeft: e.backlog.size,
+		maxWait: e.waitTimesAt(now).longestTimeout(),
 	}
 }
 
@@ -52,26 +52,26 @@ func (a *adaptiveLimit) size(now time.Time) int {
 }
 
 // addAccepted updates the limit with the latency of a handshake that the server has just accepted.
-func (a *adaptiveLimit) addAccepted(now time.Time, h *Handshake, e *evidence) {
-	took := now.Sub(h.began)
-	if a.flushedAt.IsZero() && h.isProbe && a.earlier <= a.backlog/flushFactor {
+func (a *adaptiveLimit) addAccepted(now time.Time, h *Handshake, e *overloadDetector) {
+	elapsed := now.Sub(h.began)
+	if a.flushedAt.IsZero() && h.isProbe && a.backlogLeft <= a.backlog/flushFactor {
 		a.flushedAt = now
 	}
 	hasMetBacklog := a.flushedAt.IsZero() || h.began.Before(a.flushedAt)
-	showsUnloadedLatency := e.isTimely(took) || !hasMetBacklog
+	showsUnloadedLatency := e.isTimely(elapsed) || !hasMetBacklog
 	if h.isProbe && showsUnloadedLatency {
 		a.probes++
-		a.unloaded = blend(a.unloaded, took, max(1/float64(a.probes), minProbeWeight))
+		a.unloaded = movingAverage(a.unloaded, elapsed, max(1/float64(a.probes), minProbeWeight))
 	}
 	a.unloaded, a.peak = min(a.unloaded, e.mean), max(a.peak, e.mean)
-	a.target = max(e.patience/3, min(a.unloaded*3/2, e.patience*3/4))
-	if h.isProbe && e.isTimely(took) { // jump to the server's earlier rate, since growing from minLimit is slow
-		a.served = fadingCount{max(a.served.at(now, a.target), e.takePeakRate()*a.target.Seconds()), now}
+	a.target = max(e.clientTimeout/3, min(a.unloaded*3/2, e.clientTimeout*3/4))
+	if h.isProbe && e.isTimely(elapsed) { // jump to the server's earlier rate, since growing from minLimit is slow
+		a.served = decayingCount{max(a.served.at(now, a.target), e.takePeakRate()*a.target.Seconds()), now}
 	}
 }
 
 // isUseless reports whether the server is too slow for its clients even at minLimit.
-func (a *adaptiveLimit) isUseless(e *evidence) bool {
+func (a *adaptiveLimit) isUseless(e *overloadDetector) bool {
 	hasStayedSlow := a.probes >= minProbes && a.unloaded >= a.peak/2
 	isKnown := hasStayedSlow || a.probes >= maxProbes
 	return isKnown && !e.isTimely(a.unloaded)

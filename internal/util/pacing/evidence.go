@@ -6,10 +6,10 @@ import (
 )
 
 const (
-	// minPatience is how long a client must have waited before it disconnects to count as having timed out.
-	minPatience = 750 * time.Millisecond
-	// Client timeouts are ignored as noise if there are fewer than minDepartures within about departureWindow.
-	minDepartures, departureWindow = 8, 5 * time.Second
+	// minClientTimeout is how long a client must have waited before it disconnects to count as having timed out.
+	minClientTimeout = 750 * time.Millisecond
+	// Client timeouts are ignored as noise if there are fewer than minTimeouts within about timeoutWindow.
+	minTimeouts, timeoutWindow = 8, 5 * time.Second
 	// One in sampleEvery abandoned handshakes is kept open, to measure the latency.
 	sampleEvery = 16
 	// A server counts as serving nobody after unservedTime without a success, if unservedClients have timed out meanwhile.
@@ -27,14 +27,14 @@ const (
 	minPause, maxPause = 5 * time.Second, 5 * time.Minute
 	// minRise is the smallest increase in latency that is not ignored as jitter.
 	minRise = 250 * time.Millisecond
-	// usualWindow is the time constant with which the baseline latency follows a server that has become permanently
+	// baselineWindow is the time constant with which the baseline latency follows a server that has become permanently
 	// slower.
-	usualWindow = 5 * time.Minute
+	baselineWindow = 5 * time.Minute
 	// latencyWeight is the minimum weight of a new response in the moving average of the latency.
 	latencyWeight = 1.0 / 16
 )
 
-// An evidence detects whether a server is failing its clients because it has too many handshakes.
+// An overloadDetector detects whether a server is failing its clients because it has too many handshakes.
 //
 // A rising latency with clients that time out is not enough proof. The latency of logins that run in parallel also
 // varies and drifts, and some clients have short timeouts. A limit would then make the other clients fail too. So one
@@ -44,73 +44,73 @@ const (
 //   - the [backlog] keeps growing;
 //   - the server has collapsed under a surge: most clients fail, however long they wait. A limit can then do little
 //     harm.
-type evidence struct {
+type overloadDetector struct {
 	// These fields describe all accepted handshakes, including abandoned ones.
 	mean       time.Duration // the moving average of the latency; 0 before the first response
-	usual      time.Duration // the baseline latency: the lowest mean, which slowly follows a lasting rise
+	baseline   time.Duration // the baseline latency: the lowest mean, which slowly follows a lasting rise
 	answeredAt time.Time
 	lateAt     time.Time // when the server last responded to a client that had left
 	order      queueOrder
 	backlog    backlog
 
 	// These fields describe the clients that were served.
-	served   fadingCount
-	quick    fadingCount // the clients served at about the baseline latency
-	peakRate float64     // the highest number of clients served per second
+	served   decayingCount
+	quick    decayingCount // the clients served at about the baseline latency
+	peakRate float64       // the highest number of clients served per second
 	servedAt time.Time
 
 	// These fields describe the clients that timed out.
-	departures fadingCount
-	patience   time.Duration // the moving average of their wait, which estimates their timeout
-	unserved   int           // the number of timeouts since servedAt
-	unsampled  int
+	timeouts      decayingCount
+	clientTimeout time.Duration // the moving average of their wait, which estimates their timeout
+	unserved      int           // the number of timeouts since servedAt
+	unsampled     int
 
-	outcomes    *outcomes // nil until a client has waited for minPatience
-	collapsedAt time.Time // zero unless the server seems to have collapsed
+	waitTimes   *waitHistograms // nil until a client has waited for minClientTimeout
+	collapsedAt time.Time       // zero unless the server seems to have collapsed
 	pause       time.Duration
 	pausedUntil time.Time
 }
 
 // addResponse counts an accepted handshake.
-func (e *evidence) addResponse(now time.Time, h *Handshake) {
-	took := now.Sub(h.began)
-	e.addLatency(now, took)
+func (e *overloadDetector) addResponse(now time.Time, h *Handshake) {
+	elapsed := now.Sub(h.began)
+	e.addLatency(now, elapsed)
 	e.order.add(now, h.began)
 	if h.isAbandoned {
 		e.lateAt = now
 		return
 	}
-	e.peakRate = max(e.peakRate, e.served.add(now, departureWindow)/departureWindow.Seconds())
+	e.peakRate = max(e.peakRate, e.served.add(now, timeoutWindow)/timeoutWindow.Seconds())
 	e.servedAt, e.unserved = now, 0
-	if !e.hasRisen(took) {
-		e.quick.add(now, departureWindow)
+	if !e.hasRisen(elapsed) {
+		e.quick.add(now, timeoutWindow)
 	}
-	if took >= minPatience {
-		e.outcomesAt(now).addServed(took)
+	if elapsed >= minClientTimeout {
+		e.waitTimesAt(now).addServed(elapsed)
 	}
 }
 
-func (e *evidence) addLatency(now time.Time, took time.Duration) {
+func (e *overloadDetector) addLatency(now time.Time, elapsed time.Duration) {
 	gap := min(now.Sub(e.answeredAt), time.Second)
 	if e.mean == 0 {
-		e.mean, e.usual = took, took
+		e.mean, e.baseline = elapsed, elapsed
 	}
 	weight := max(latencyWeight, gap.Seconds()/2)
-	e.mean, e.answeredAt = blend(e.mean, took, weight), now
-	if !e.fails(now, 1) {
-		e.usual = blend(e.usual, e.mean, gap.Seconds()/usualWindow.Seconds())
+	e.mean, e.answeredAt = movingAverage(e.mean, elapsed, weight), now
+	if !e.hasTimeoutRatio(now, 1) {
+		e.baseline = movingAverage(e.baseline, e.mean, gap.Seconds()/baselineWindow.Seconds())
 	}
-	e.usual = min(e.usual, e.mean)
+	e.baseline = min(e.baseline, e.mean)
 }
 
-// addDeparture counts a client that has disconnected after waiting for waited. It reports whether the handshake should stay
+// addTimeout counts a client that has disconnected after waiting for waited. It reports whether the handshake should stay
 // open, as a sample of the server's latency.
-func (e *evidence) addDeparture(now time.Time, waited time.Duration) (isSample bool) {
-	n := e.departures.add(now, departureWindow)
-	e.patience = blend(e.patience, waited, 1/n)
-	e.outcomesAt(now).addDeparted(waited)
+func (e *overloadDetector) addTimeout(now time.Time, waited time.Duration) (isSample bool) {
+	n := e.timeouts.add(now, timeoutWindow)
+	e.clientTimeout = movingAverage(e.clientTimeout, waited, 1/n)
+	e.waitTimesAt(now).addTimedOut(waited)
 	e.unserved++
-	if n < minDepartures {
+	if n < minTimeouts {
 		e.unsampled = 0
 		return false
 	}
@@ -118,17 +118,17 @@ func (e *evidence) addDeparture(now time.Time, waited time.Duration) (isSample b
 	return e.unsampled%sampleEvery == 1
 }
 
-func (e *evidence) outcomesAt(now time.Time) *outcomes {
-	if e.outcomes == nil {
-		e.outcomes = new(outcomes)
+func (e *overloadDetector) waitTimesAt(now time.Time) *waitHistograms {
+	if e.waitTimes == nil {
+		e.waitTimes = new(waitHistograms)
 	}
-	e.outcomes.fade(now)
-	return e.outcomes
+	e.waitTimes.decay(now)
+	return e.waitTimes
 }
 
 // isOverloaded reports whether handshakes to the server should be limited. isShedding says that clients also time out in the
 // caller's own queue. longestWait returns how long the oldest client has waited so far.
-func (e *evidence) isOverloaded(now time.Time, isShedding bool, longestWait func() time.Duration) bool {
+func (e *overloadDetector) isOverloaded(now time.Time, isShedding bool, longestWait func() time.Duration) bool {
 	if !e.isWasting(now) {
 		e.collapsedAt = time.Time{}
 		return false
@@ -149,58 +149,60 @@ func (e *evidence) isOverloaded(now time.Time, isShedding bool, longestWait func
 
 // isWasting reports whether the server has become slower, and does most of its work for clients that have already
 // disconnected.
-func (e *evidence) isWasting(now time.Time) bool {
-	return e.fails(now, 1) && now.Sub(e.lateAt) < departureWindow && e.hasRisen(e.mean)
+func (e *overloadDetector) isWasting(now time.Time) bool {
+	return e.hasTimeoutRatio(now, 1) && now.Sub(e.lateAt) < timeoutWindow && e.hasRisen(e.mean)
 }
 
-func (e *evidence) hasRisen(latency time.Duration) bool { return latency >= 2*e.usual+minRise }
+func (e *overloadDetector) hasRisen(latency time.Duration) bool {
+	return latency >= 2*e.baseline+minRise
+}
 
-func (e *evidence) hasQueue(now time.Time) bool {
+func (e *overloadDetector) hasQueue(now time.Time) bool {
 	isFallingBehind := e.backlog.keepsGrowing() && e.isSlowForAll(now)
 	return isFallingBehind || e.order.showsQueue(now)
 }
 
 // isSlowForAll reports whether almost no client is served quickly. That distinguishes a backlog, which delays everyone, from
 // a few slow requests.
-func (e *evidence) isSlowForAll(now time.Time) bool {
-	return e.quick.at(now, departureWindow) <= quickShare*e.departures.at(now, departureWindow)
+func (e *overloadDetector) isSlowForAll(now time.Time) bool {
+	return e.quick.at(now, timeoutWindow) <= quickShare*e.timeouts.at(now, timeoutWindow)
 }
 
 // hasSurge reports whether clients time out at well above the highest rate at which the server has served them. That takes a
 // burst or a retry storm; from a lesser overload, the server recovers by itself.
-func (e *evidence) hasSurge(now time.Time) bool {
-	return e.departures.at(now, departureWindow)/departureWindow.Seconds() >= surgeFactor*e.peakRate
+func (e *overloadDetector) hasSurge(now time.Time) bool {
+	return e.timeouts.at(now, timeoutWindow)/timeoutWindow.Seconds() >= surgeFactor*e.peakRate
 }
 
 // hasCollapsed reports whether most clients fail however long they wait. The server serves either no client, or only a
 // few by chance, as happens with a long queue in random order.
-func (e *evidence) hasCollapsed(now time.Time, longestWait func() time.Duration) bool {
-	servesByLuck := e.fails(now, 2) && e.isSlowForAll(now)
+func (e *overloadDetector) hasCollapsed(now time.Time, longestWait func() time.Duration) bool {
+	servesByLuck := e.hasTimeoutRatio(now, 2) && e.isSlowForAll(now)
 	if !servesByLuck && !e.servesNobody(now) {
 		return false
 	}
-	waits := e.outcomesAt(now)
-	return !waits.rewardPatience() && longestWait() <= waits.longestPatience()
+	waits := e.waitTimesAt(now)
+	return !waits.waitingPaysOff() && longestWait() <= waits.longestTimeout()
 }
 
-// fails reports whether at least ratio clients have lately timed out for each one that was served.
-func (e *evidence) fails(now time.Time, ratio float64) bool {
-	if e.departures.n < minDepartures { // skip the decay calculation in the common case
+// hasTimeoutRatio reports whether at least ratio clients have lately timed out for each one that was served.
+func (e *overloadDetector) hasTimeoutRatio(now time.Time, ratio float64) bool {
+	if e.timeouts.n < minTimeouts { // skip the decay calculation in the common case
 		return false
 	}
-	return e.departures.at(now, departureWindow) >= max(minDepartures, ratio*e.served.at(now, departureWindow))
+	return e.timeouts.at(now, timeoutWindow) >= max(minTimeouts, ratio*e.served.at(now, timeoutWindow))
 }
 
-func (e *evidence) servesNobody(now time.Time) bool {
+func (e *overloadDetector) servesNobody(now time.Time) bool {
 	return now.Sub(e.servedAt) >= unservedTime && e.unserved >= unservedClients
 }
 
-// isTimely reports whether the latency took is well within the clients' estimated timeout.
-func (e *evidence) isTimely(took time.Duration) bool { return took < e.patience*3/4 }
+// isTimely reports whether the latency elapsed is well within the clients' estimated timeout.
+func (e *overloadDetector) isTimely(elapsed time.Duration) bool { return elapsed < e.clientTimeout*3/4 }
 
 // takePeakRate returns the highest rate at which the server has served clients, and resets it because it may be out of
 // date.
-func (e *evidence) takePeakRate() float64 {
+func (e *overloadDetector) takePeakRate() float64 {
 	rate := e.peakRate
 	e.peakRate = 0
 	return rate
@@ -208,7 +210,7 @@ func (e *evidence) takePeakRate() float64 {
 
 // backOff is called when limiting handshakes has not helped. It forgets the signs of a backlog, and keeps mass timeouts
 // alone from triggering a new limit for an exponentially growing pause.
-func (e *evidence) backOff(now time.Time) {
+func (e *overloadDetector) backOff(now time.Time) {
 	if now.Sub(e.pausedUntil) > maxPause {
 		e.pause = 0
 	}
@@ -216,23 +218,23 @@ func (e *evidence) backOff(now time.Time) {
 	e.pausedUntil, e.order, e.backlog.rounds = now.Add(e.pause), queueOrder{}, 0
 }
 
-// blend returns an exponential moving average after adding a sample with the given weight.
-func blend(mean, sample time.Duration, weight float64) time.Duration {
+// movingAverage returns an exponential moving average after adding a sample with the given weight.
+func movingAverage(mean, sample time.Duration, weight float64) time.Duration {
 	return mean + time.Duration(weight*float64(sample-mean))
 }
 
-// A fadingCount is an exponentially decaying counter. It approximates the number of events within a sliding window of
+// A decayingCount is an exponentially decaying counter. It approximates the number of events within a sliding window of
 // time.
-type fadingCount struct {
+type decayingCount struct {
 	n    float64
 	last time.Time
 }
 
-func (c *fadingCount) at(now time.Time, window time.Duration) float64 {
+func (c *decayingCount) at(now time.Time, window time.Duration) float64 {
 	return c.n * math.Exp(-now.Sub(c.last).Seconds()/window.Seconds())
 }
 
-func (c *fadingCount) add(now time.Time, window time.Duration) float64 {
+func (c *decayingCount) add(now time.Time, window time.Duration) float64 {
 	c.n, c.last = c.at(now, window)+1, now
 	return c.n
 }
@@ -270,7 +272,7 @@ func (o *queueOrder) add(now, began time.Time) {
 }
 
 func (o *queueOrder) showsQueue(now time.Time) bool {
-	return o.steps >= minSteps && now.Sub(o.answeredAt) < departureWindow
+	return o.steps >= minSteps && now.Sub(o.answeredAt) < timeoutWindow
 }
 
 // A server counts as falling behind after minRounds rounds of roundTime in which its backlog has grown by at least a

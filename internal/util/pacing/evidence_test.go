@@ -81,8 +81,8 @@ func TestOutcomesRewardPatience(t *testing.T) {
 		"the patient ones fail too":            {clients{2 * s: 20, 8 * s: 5}, clients{s: 100, 10 * s: 50}, 0, false},
 		"a timer that is late":                 {clients{5*s + s/10: 1}, clients{5 * s: 100}, 0, false},
 	} {
-		var o outcomes
-		o.fade(time.Unix(0, 0))
+		var o waitHistograms
+		o.decay(time.Unix(0, 0))
 		for wait, n := range tt.served {
 			for range n {
 				o.addServed(wait)
@@ -90,13 +90,13 @@ func TestOutcomesRewardPatience(t *testing.T) {
 		}
 		for wait, n := range tt.departed {
 			for range n {
-				o.addDeparted(wait)
+				o.addTimedOut(wait)
 			}
-			if got := o.longestPatience(); got <= wait {
+			if got := o.longestTimeout(); got <= wait {
 				t.Errorf("%s: the longest patience is %v after a wait of %v", name, got, wait)
 			}
 		}
-		if o.fade(time.Unix(0, 0).Add(tt.age)); o.rewardPatience() != tt.want {
+		if o.decay(time.Unix(0, 0).Add(tt.age)); o.waitingPaysOff() != tt.want {
 			t.Errorf("%s: got %v", name, !tt.want)
 		}
 	}

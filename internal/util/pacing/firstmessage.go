@@ -10,27 +10,27 @@ import (
 // for many that disconnect after the same wait, which indicates a timeout. It is safe for concurrent use, and the zero
 // value is ready to use.
 type FirstMessages struct {
-	mu         sync.Mutex
-	timeout    time.Duration // the wait after which most clients leave
-	departures fadingCount   // clients that left after about f.timeout, minus those that left after another wait
-	status     Period
+	mu       sync.Mutex
+	timeout  time.Duration // the wait after which most clients leave
+	timeouts decayingCount // clients that left after about f.timeout, minus those that left after another wait
+	status   Period
 }
 
 // Unanswered counts a client that has disconnected without a reply to its first message. waited is how long it had
 // waited.
 func (f *FirstMessages) Unanswered(waited time.Duration) {
-	if waited < minPatience || waited > maxQueued {
+	if waited < minClientTimeout || waited > maxQueued {
 		return
 	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	now := time.Now()
 	switch {
-	case f.timeout == 0 || f.departures.at(now, 2*f.timeout) < 0.5:
-		f.timeout, f.departures, f.status = waited, fadingCount{1, now}, Period{}
+	case f.timeout == 0 || f.timeouts.at(now, 2*f.timeout) < 0.5:
+		f.timeout, f.timeouts, f.status = waited, decayingCount{1, now}, Period{}
 	case (waited - f.timeout).Abs() > f.timeout/10+minRise:
-		f.departures.n--
-	case f.departures.add(now, 2*f.timeout) >= 2*minDepartures:
+		f.timeouts.n--
+	case f.timeouts.add(now, 2*f.timeout) >= 2*minTimeouts:
 		f.status.Until = now
 		if f.status.Since.IsZero() {
 			f.status.Since = now

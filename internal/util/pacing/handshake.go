@@ -16,7 +16,7 @@ const (
 
 // A Handshake is one unanswered handshake that counts against the limits of [Handshakes]. It is safe for any goroutine.
 type Handshake struct {
-	of          *Handshakes
+	limiter     *Handshakes
 	element     *list.Element
 	client      netip.Addr
 	began       time.Time
@@ -28,33 +28,33 @@ type Handshake struct {
 	isAbandoned bool
 }
 
-// Answered records the latency of the server's response to h. isAccepted is false for a rejection. A quick rejection is
+// RecordResponse records the latency of the server's response to h. isAccepted is false for a rejection. A quick rejection is
 // ignored, since it says nothing about the server's capacity.
-func (h *Handshake) Answered(isAccepted bool) {
-	s := h.of
+func (h *Handshake) RecordResponse(isAccepted bool) {
+	s := h.limiter
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	now := time.Now()
-	took := now.Sub(h.began)
-	isQuick := s.evidence.mean == 0 || took < s.evidence.mean/2
+	elapsed := now.Sub(h.began)
+	isQuick := s.detector.mean == 0 || elapsed < s.detector.mean/2
 	if !isAccepted && isQuick {
 		return
 	}
 	s.servedDial = latest(s.servedDial, h.began)
-	if took >= reorderTime {
+	if elapsed >= reorderTime {
 		s.slowAt = now
 	}
-	s.sampler.isSlow.Store(took >= minRise)
-	s.gap = min(now.Sub(s.evidence.answeredAt), took)
+	s.sampler.isSlow.Store(elapsed >= minRise)
+	s.gap = min(now.Sub(s.detector.answeredAt), elapsed)
 	if s.MayThrottle() && !h.isExempt && !h.isAbandoned {
 		s.adaptive.served.add(now, s.adaptive.target)
 	}
 	if !isAccepted { // a slow rejection does not show an overload, since any client can request a slow URL
 		return
 	}
-	s.evidence.addResponse(now, h)
+	s.detector.addResponse(now, h)
 	if s.MayThrottle() {
-		s.review(now, h)
+		s.adjustLimit(now, h)
 	}
 }
 
@@ -62,19 +62,19 @@ func (h *Handshake) Answered(isAccepted bool) {
 // the response. Most servers finish the work anyway, so h must keep counting against any limit. Without a limit only a
 // sample stays open, to measure the latency of a server that answers nobody in time.
 func (h *Handshake) Abandon() (lingers bool) {
-	s := h.of
+	s := h.limiter
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	now := time.Now()
 	h.isAbandoned = true
 	waited := h.waited + now.Sub(h.began)
-	if waited < minPatience {
+	if waited < minClientTimeout {
 		return h.wasLimited
 	}
 	s.sampler.takeAll()
-	isSample := s.evidence.addDeparture(now, waited)
+	isSample := s.detector.addTimeout(now, waited)
 	if s.MayThrottle() {
-		s.adaptive.maxWait = max(s.adaptive.maxWait, s.evidence.outcomesAt(now).longestPatience())
+		s.adaptive.maxWait = max(s.adaptive.maxWait, s.detector.waitTimesAt(now).longestTimeout())
 	} else {
 		s.sources.forgetOld(now)
 	}
@@ -88,7 +88,7 @@ func (h *Handshake) Abandon() (lingers bool) {
 // IsQueued reports whether a response to h can still be expected, because the server is answering a backlog of other
 // handshakes. If the client of h has left, it is true for at least minLinger, and serves as the only timeout.
 func (h *Handshake) IsQueued() bool {
-	s, age := h.of, time.Since(h.began)
+	s, age := h.limiter, time.Since(h.began)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if h.isAbandoned && age < minLinger {
@@ -101,8 +101,8 @@ func (h *Handshake) IsQueued() bool {
 
 // End stops counting h against the limits, so that another handshake may begin.
 func (h *Handshake) End() {
-	h.of.mu.Lock()
-	defer h.of.mu.Unlock()
-	h.of.remove(h)
-	h.of.setWeight(h, 0)
+	h.limiter.mu.Lock()
+	defer h.limiter.mu.Unlock()
+	h.limiter.remove(h)
+	h.limiter.setWeight(h, 0)
 }

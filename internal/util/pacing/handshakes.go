@@ -26,7 +26,7 @@ const (
 // Handshakes limits the unanswered WebSocket handshakes at one server. It protects a server that accepts every
 // connection and queues the requests internally. It is safe for concurrent use, and the zero value is ready to use.
 //
-// A configured limit always applies. An [adaptiveLimit] is turned on when there is [evidence] of an overload, and off
+// A configured limit always applies. An [adaptiveLimit] is turned on when there is [overloadDetector] of an overload, and off
 // when it does not help or is no longer needed.
 type Handshakes struct {
 	isLimited atomic.Bool // the adaptive limit applies
@@ -35,7 +35,7 @@ type Handshakes struct {
 	mu         sync.Mutex
 	pending    list.List // of *Handshake, the oldest first
 	exempt     int       // the number of pending handshakes that the adaptive limit does not count
-	evidence   evidence
+	detector   overloadDetector
 	sources    sources
 	adaptive   adaptiveLimit // valid while isLimited is set
 	gap        time.Duration // the time between the last two responses, at most the latency of the last
@@ -81,7 +81,7 @@ func (s *Handshakes) isFull(now time.Time, client netip.Addr, limit Limit) bool 
 	s.dropHanging(now, limit)
 	n := s.pending.Len()
 	trickles := limit.HasWaited && now.Sub(s.admittedAt) >= min(max(trickleResponses*s.gap, minTrickle), maxTrickle)
-	allHang := trickles && s.evidence.mean > 0 && now.Sub(s.admittedAt) >= s.hangsAfter()
+	allHang := trickles && s.detector.mean > 0 && now.Sub(s.admittedAt) >= s.hangsAfter()
 	passes := trickles || limit.Waited >= s.adaptive.maxWait
 	isFull := limit.Fixed > 0 && n >= limit.Fixed && !allHang
 	if !isFull && limit.Adaptive && s.limits(now, client) {
@@ -110,19 +110,19 @@ func (s *Handshakes) Begin(client netip.Addr, limit Limit) *Handshake {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	now := time.Now()
-	if limit.Adaptive && !s.MayThrottle() && s.evidence.isOverloaded(now, limit.IsShedding, s.longestWait) {
-		s.adaptive = newAdaptiveLimit(now, &s.evidence)
+	if limit.Adaptive && !s.MayThrottle() && s.detector.isOverloaded(now, limit.IsShedding, s.longestWait) {
+		s.adaptive = newAdaptiveLimit(now, &s.detector)
 		s.isLimited.Store(true)
 	}
 	if s.isFull(now, client, limit) {
 		return nil
 	}
-	h := &Handshake{of: s, client: client, began: now, waited: limit.Waited, weight: 1}
+	h := &Handshake{limiter: s, client: client, began: now, waited: limit.Waited, weight: 1}
 	h.wasLimited = limit.Fixed > 0
 	if !h.wasLimited && limit.Adaptive {
 		h.wasLimited = s.limits(now, client)
 	}
-	s.evidence.backlog.add(now, s.evidence.lateAt)
+	s.detector.backlog.add(now, s.detector.lateAt)
 	h.isProbe = s.MayThrottle() && s.adaptive.size(now) <= minLimit+1
 	h.element = s.pending.PushBack(h)
 	if s.MayThrottle() && limit.Waited >= s.adaptive.maxWait {
@@ -157,11 +157,11 @@ func (s *Handshakes) remove(h *Handshake) {
 	}
 }
 
-// review updates the adaptive limit after the server has accepted h, and turns the limit off if it does not help.
-func (s *Handshakes) review(now time.Time, h *Handshake) {
-	s.adaptive.addAccepted(now, h, &s.evidence)
-	if s.adaptive.isUseless(&s.evidence) {
-		s.evidence.backOff(now)
+// adjustLimit updates the adaptive limit after the server has accepted h, and turns the limit off if it does not help.
+func (s *Handshakes) adjustLimit(now time.Time, h *Handshake) {
+	s.adaptive.addAccepted(now, h, &s.detector)
+	if s.adaptive.isUseless(&s.detector) {
+		s.detector.backOff(now)
 		s.isLimited.Store(false)
 	}
 }
@@ -169,21 +169,21 @@ func (s *Handshakes) review(now time.Time, h *Handshake) {
 // setWeight sets how many handshakes h represents in the estimate of the server's backlog: several if it is a sample, 0 once
 // it has ended.
 func (s *Handshakes) setWeight(h *Handshake, weight int) {
-	s.evidence.backlog.size += weight - h.weight
+	s.detector.backlog.size += weight - h.weight
 	if h.began.Before(s.adaptive.began) {
-		s.adaptive.earlier += weight - h.weight
+		s.adaptive.backlogLeft += weight - h.weight
 	}
 	h.weight = weight
 }
 
-func (s *Handshakes) hangsAfter() time.Duration { return hangFactor*s.evidence.mean + minRise }
+func (s *Handshakes) hangsAfter() time.Duration { return hangFactor*s.detector.mean + minRise }
 
 // dropHanging stops counting the handshakes that take far longer than the others. Under a fixed limit it does so only once
 // a later handshake has been answered, so that the limit still protects a frozen server.
 func (s *Handshakes) dropHanging(now time.Time, limit Limit) {
-	for e := s.pending.Front(); e != nil && s.evidence.mean > 0; e = s.pending.Front() {
+	for e := s.pending.Front(); e != nil && s.detector.mean > 0; e = s.pending.Front() {
 		h := e.Value.(*Handshake)
-		mayBeFrozen := limit.Fixed > 0 && s.servedDial.Sub(h.began) < minPatience
+		mayBeFrozen := limit.Fixed > 0 && s.servedDial.Sub(h.began) < minClientTimeout
 		if mayBeFrozen || now.Sub(h.began) < s.hangsAfter() {
 			return
 		}
@@ -232,7 +232,7 @@ func (s *sources) add(now time.Time, client netip.Addr) {
 }
 
 func (s *sources) forgetOld(now time.Time) {
-	*s = slices.DeleteFunc(*s, func(s source) bool { return now.Sub(s.since) > departureWindow })
+	*s = slices.DeleteFunc(*s, func(s source) bool { return now.Sub(s.since) > timeoutWindow })
 }
 
 // has reports whether the adaptive limit applies to client. An attacker who fakes an overload from a few addresses thus
@@ -260,14 +260,14 @@ type HandshakesSnapshot struct {
 func (s *Handshakes) Snapshot() (HandshakesSnapshot, bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	e := &s.evidence
-	return HandshakesSnapshot{Mean: e.mean, Usual: e.usual, PeakPerHour: int64(e.peakRate * time.Hour.Seconds())}, e.mean > 0
+	e := &s.detector
+	return HandshakesSnapshot{Mean: e.mean, Usual: e.baseline, PeakPerHour: int64(e.peakRate * time.Hour.Seconds())}, e.mean > 0
 }
 
 // Restore loads the server's latency and peak rate as measured before a binary upgrade.
 func (s *Handshakes) Restore(saved HandshakesSnapshot) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	e := &s.evidence
-	e.mean, e.usual, e.peakRate = saved.Mean, saved.Usual, float64(saved.PeakPerHour)/time.Hour.Seconds()
+	e := &s.detector
+	e.mean, e.baseline, e.peakRate = saved.Mean, saved.Usual, float64(saved.PeakPerHour)/time.Hour.Seconds()
 }

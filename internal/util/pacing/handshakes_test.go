@@ -19,7 +19,7 @@ func TestHandshakeIsQueuedWhileLaterOnesAreSlow(t *testing.T) {
 		}{{time.Millisecond, false}, {5 * time.Second, true}, {maxQueued, false}} {
 			later := s.Begin(netip.Addr{}, Limit{})
 			time.Sleep(step.took)
-			if later.Answered(true); h.IsQueued() != step.isQueued {
+			if later.RecordResponse(true); h.IsQueued() != step.isQueued {
 				t.Errorf("after a response in %v: queued %v", step.took, !step.isQueued)
 			}
 		}
@@ -58,11 +58,11 @@ func TestFixedLimitHoldsForClientsThatHaveOutwaitedTheAdaptiveOne(t *testing.T) 
 		var s Handshakes
 		client := netip.MustParseAddr("192.0.2.1")
 		limit := Limit{Fixed: 2, Adaptive: true, HasWaited: true, Waited: time.Minute}
-		s.evidence.mean = 100 * time.Millisecond
+		s.detector.mean = 100 * time.Millisecond
 		s.Begin(client, limit)
 		s.Begin(client, limit)
 		time.Sleep(5 * time.Second)
-		s.adaptive = newAdaptiveLimit(time.Now(), &s.evidence)
+		s.adaptive = newAdaptiveLimit(time.Now(), &s.detector)
 		s.isLimited.Store(true)
 
 		for range 20 {

@@ -6,57 +6,57 @@ import (
 )
 
 const (
-	// The histogram of client wait times has buckets that grow by 9% each, from minPatience to a minute.
+	// The histogram of client wait times has buckets that grow by 9% each, from minClientTimeout to a minute.
 	bucketsPerDoubling, numBuckets = 8, 52
-	// A histogram entry decays to 1/e in outcomeWindow, and is ignored below minWeight, which takes a minute.
-	outcomeWindow, minWeight = 20 * time.Second, 0.05
+	// A histogram entry decays to 1/e in histogramWindow, and is ignored below minWeight, which takes a minute.
+	histogramWindow, minWeight = 20 * time.Second, 0.05
 )
 
-// outcomes holds two histograms of recent wait times: one for clients that were served, and one for clients that timed
+// waitHistograms holds two histograms of recent wait times: one for clients that were served, and one for clients that timed
 // out. The zero value is ready to use.
-type outcomes struct {
-	served, departed [numBuckets]float32
-	fadedAt          time.Time
+type waitHistograms struct {
+	served, timedOut [numBuckets]float32
+	decayedAt        time.Time
 }
 
 func bucketOf(wait time.Duration) int {
-	i := int(bucketsPerDoubling * math.Log2(float64(wait)/float64(minPatience)))
+	i := int(bucketsPerDoubling * math.Log2(float64(wait)/float64(minClientTimeout)))
 	return min(max(i, 0), numBuckets-1)
 }
 
-func (o *outcomes) fade(now time.Time) {
-	elapsed := now.Sub(o.fadedAt)
+func (o *waitHistograms) decay(now time.Time) {
+	elapsed := now.Sub(o.decayedAt)
 	if elapsed < time.Second {
 		return
 	}
-	factor := float32(math.Exp(-elapsed.Seconds() / outcomeWindow.Seconds()))
+	factor := float32(math.Exp(-elapsed.Seconds() / histogramWindow.Seconds()))
 	for i := range numBuckets {
 		o.served[i] *= factor
-		o.departed[i] *= factor
+		o.timedOut[i] *= factor
 	}
-	o.fadedAt = now
+	o.decayedAt = now
 }
 
-func (o *outcomes) addDeparted(wait time.Duration) { o.departed[bucketOf(wait)]++ }
+func (o *waitHistograms) addTimedOut(wait time.Duration) { o.timedOut[bucketOf(wait)]++ }
 
 // addServed records a client that was served after wait. It uses the next lower bucket, so that timer jitter does not make
 // the client seem to have a longer timeout than those that left.
-func (o *outcomes) addServed(wait time.Duration) { o.served[max(bucketOf(wait)-1, 0)]++ }
+func (o *waitHistograms) addServed(wait time.Duration) { o.served[max(bucketOf(wait)-1, 0)]++ }
 
-// rewardPatience reports whether waiting longer pays off: above some wait time, more clients were served than timed out.
-func (o *outcomes) rewardPatience() bool {
+// waitingPaysOff reports whether waiting longer pays off: above some wait time, more clients were served than timed out.
+func (o *waitHistograms) waitingPaysOff() bool {
 	var surplus float32
 	for i := numBuckets - 1; i >= 0 && surplus < minWeight; i-- {
-		surplus += o.served[i] - o.departed[i]
+		surplus += o.served[i] - o.timedOut[i]
 	}
 	return surplus >= minWeight
 }
 
-// longestPatience returns a little more than the longest timeout that has recently been seen among the clients.
-func (o *outcomes) longestPatience() time.Duration {
+// longestTimeout returns a little more than the longest timeout that has recently been seen among the clients.
+func (o *waitHistograms) longestTimeout() time.Duration {
 	i := numBuckets - 1
-	for i > 0 && o.departed[i] < minWeight {
+	for i > 0 && o.timedOut[i] < minWeight {
 		i--
 	}
-	return time.Duration(float64(minPatience) * math.Exp2((float64(i)+1.5)/bucketsPerDoubling))
+	return time.Duration(float64(minClientTimeout) * math.Exp2((float64(i)+1.5)/bucketsPerDoubling))
 }

@@ -25,14 +25,14 @@ const (
 	// holdTime is how long connects stay throttled after the listen queue last overflowed, or a client last had to wait.
 	holdTime = 5 * time.Second
 
-	// overflowing is the drop rate above which the cause is taken to be a full listen queue rather than packet loss.
+	// overflowDropRate is the drop rate above which the cause is taken to be a full listen queue rather than packet loss.
 	// The drop rate is a moving average in which each connect has the weight dropWeight, so three drops in a row exceed
 	// the threshold.
-	overflowing, dropWeight = 0.3, 1.0 / 8
+	overflowDropRate, dropWeight = 0.3, 1.0 / 8
 
-	// A connect may take two round trips plus minAllowance. That is short, because a server can empty a small listen queue in
+	// A connect may take two round trips plus minAckTimeout. That is short, because a server can empty a small listen queue in
 	// 10 ms.
-	minAllowance = 3 * time.Millisecond
+	minAckTimeout = 3 * time.Millisecond
 	// maxBackoff caps the extra time between redials while the server acknowledges nothing. With more, another gateway that
 	// redials more often would win every opening in the listen queue.
 	maxBackoff = 20 * time.Millisecond
@@ -66,7 +66,7 @@ type Pacer struct {
 	suspended   bool          // pacing is off until the server accepts a connection again
 	rtt         time.Duration // the round-trip time; 0 until Watch.Check has measured it
 	fastest     time.Duration // the fastest response so far, or 0; it stands in for an unknown rtt
-	dropShare   float64
+	dropRate    float64
 	overflowAt  time.Time // when a connect was last dropped while the drop rate indicated a full listen queue
 
 	progressAt   time.Time // when the server last acknowledged or responded
@@ -129,7 +129,7 @@ func (p *Pacer) isFull() bool {
 }
 
 func (p *Pacer) hasRoom(now time.Time) bool {
-	return p.blockers == 0 && p.inFlight < p.window.size(now, p.rtt, p.dropShare)
+	return p.blockers == 0 && p.inFlight < p.window.size(now, p.rtt, p.dropRate)
 }
 
 func (p *Pacer) isPacing(now time.Time) bool {
@@ -218,29 +218,29 @@ func (p *Pacer) IsQueued(age time.Duration) bool {
 }
 
 func (p *Pacer) noteProgress(now time.Time) {
-	if !p.stalledSince.IsZero() && p.isPacing(now) && p.dropShare > overflowing {
+	if !p.stalledSince.IsZero() && p.isPacing(now) && p.dropRate > overflowDropRate {
 		if now.Sub(p.status.Until) > holdTime {
 			p.status.Since = p.stalledSince
 		}
 		p.status.Until = now
 	}
-	p.dropShare -= dropWeight * p.dropShare
+	p.dropRate -= dropWeight * p.dropRate
 	p.progressAt, p.stalledSince, p.suspended = now, time.Time{}, false
 }
 
-func (p *Pacer) noteAcknowledged(now time.Time, rtt, held time.Duration) {
+func (p *Pacer) noteAcknowledged(now time.Time, rtt, connectTime time.Duration) {
 	p.noteProgress(now)
 	if rtt > 0 {
 		p.rtt = max(rtt, p.rtt-(p.rtt-rtt)/4)
 	}
-	p.window.add(now, p.rtt, held)
+	p.window.add(now, p.rtt, connectTime)
 }
 
 // noteLoss counts an unacknowledged connection, and reports whether the drop rate indicates a full listen queue rather than
 // packet loss.
 func (p *Pacer) noteLoss() bool {
-	p.dropShare += dropWeight * (1 - p.dropShare)
-	return p.dropShare > overflowing
+	p.dropRate += dropWeight * (1 - p.dropRate)
+	return p.dropRate > overflowDropRate
 }
 
 // noteDrop records that the server has dropped the connection that w monitors, and turns pacing on if necessary.
@@ -258,9 +258,9 @@ func (p *Pacer) noteDrop(now time.Time, w *Watch) {
 	}
 }
 
-// allowance returns how long to wait for the server's TCP acknowledgment before a packet counts as dropped.
-func (p *Pacer) allowance(now time.Time) time.Duration {
-	d := minAllowance + 2*cmp.Or(p.rtt, p.fastest, unknownRTT)
+// ackTimeout returns how long to wait for the server's TCP acknowledgment before a packet counts as dropped.
+func (p *Pacer) ackTimeout(now time.Time) time.Duration {
+	d := minAckTimeout + 2*cmp.Or(p.rtt, p.fastest, unknownRTT)
 	if !p.stalledSince.IsZero() {
 		d += min(now.Sub(p.stalledSince)/8, maxBackoff)
 	}
@@ -284,30 +284,30 @@ func latest(a, b time.Time) time.Time {
 // So the limit is only as large as the server's accept rate needs. By Little's law, that is the total duration of the
 // successful connects in a period, divided by the period. It is multiplied by a gain, so that the rate can grow.
 type window struct {
-	held float64 // the total duration of recent successful connects in seconds, decaying exponentially
-	at   time.Time
+	connectSeconds float64 // the total duration of recent successful connects in seconds, decaying exponentially
+	at             time.Time
 }
 
 const (
 	// minPeriod is the shortest time constant for the exponential decay of window.held.
 	minPeriod = 50 * time.Millisecond
 	// The connect limit is the measured concurrency times a gain, which falls from maxGain to minGain as the drop rate rises to
-	// fullShare.
-	maxGain, minGain, fullShare = 3, 1.25, 0.15
+	// minGainDropRate.
+	maxGain, minGain, minGainDropRate = 3, 1.25, 0.15
 )
 
 func period(rtt time.Duration) float64 { return max(2*rtt, minPeriod).Seconds() }
 
-func (w *window) heldAt(now time.Time, rtt time.Duration) float64 {
-	return w.held * math.Exp(-now.Sub(w.at).Seconds()/period(rtt))
+func (w *window) connectSecondsAt(now time.Time, rtt time.Duration) float64 {
+	return w.connectSeconds * math.Exp(-now.Sub(w.at).Seconds()/period(rtt))
 }
 
-// add records a successful connect. held is how long it counted against the limit on concurrent connects.
-func (w *window) add(now time.Time, rtt, held time.Duration) {
-	w.held, w.at = w.heldAt(now, rtt)+min(held.Seconds(), period(rtt)), now
+// add records a successful connect. connectTime is how long it counted against the limit on concurrent connects.
+func (w *window) add(now time.Time, rtt, connectTime time.Duration) {
+	w.connectSeconds, w.at = w.connectSecondsAt(now, rtt)+min(connectTime.Seconds(), period(rtt)), now
 }
 
-func (w *window) size(now time.Time, rtt time.Duration, dropShare float64) int {
-	gain := minGain + (maxGain-minGain)*max(1-dropShare/fullShare, 0)
-	return 1 + int(gain*w.heldAt(now, rtt)/period(rtt))
+func (w *window) size(now time.Time, rtt time.Duration, dropRate float64) int {
+	gain := minGain + (maxGain-minGain)*max(1-dropRate/minGainDropRate, 0)
+	return 1 + int(gain*w.connectSecondsAt(now, rtt)/period(rtt))
 }

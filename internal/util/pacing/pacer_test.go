@@ -327,7 +327,7 @@ func TestConnectTimeoutRunsOnlyWhileNothingIsTaken(t *testing.T) {
 		retryFor := func(d time.Duration) (lastTryAfter time.Duration) {
 			for began := time.Now(); time.Since(began) < d; {
 				w := g.Begin(time.Time{}, since).Within(timeout).Watch(timeout)
-				if checkUntilEnd(&w, State{Resent: true}, lastTry) == nil {
+				if checkUntilEnd(&w, State{Resent: true}, finalAttemptTime) == nil {
 					w.Cancel()
 					return time.Since(began)
 				}
@@ -340,11 +340,11 @@ func TestConnectTimeoutRunsOnlyWhileNothingIsTaken(t *testing.T) {
 			}
 		}
 		g.Served(0)
-		if got := retryFor(time.Minute); got < timeout-lastTry || got > timeout+lastTry {
+		if got := retryFor(time.Minute); got < timeout-finalAttemptTime || got > timeout+finalAttemptTime {
 			t.Errorf("the last try ended after %v, want %v", got, timeout)
 		}
 		g.Suspend()
-		if ticket := g.Begin(time.Time{}, since); ticket.Waited < timeout-lastTry || g.IsFull() {
+		if ticket := g.Begin(time.Time{}, since); ticket.Waited < timeout-finalAttemptTime || g.IsFull() {
 			t.Errorf("after the timeout, the next client has waited %v, and the window is full: %v", ticket.Waited, g.IsFull())
 		}
 	})

@@ -24,9 +24,9 @@ const (
 	// maxRepeats caps how often a client's first bytes are resent on a new connection. A broken path may pass SYNs but never
 	// data.
 	maxRepeats = 3
-	// A dial is no longer aborted and retried once only lastTry remains of its connect timeout. A host that accepts no
+	// A dial is no longer aborted and retried once only finalAttemptTime remains of its connect timeout. A host that accepts no
 	// connections therefore causes an ordinary timeout.
-	lastTry = 500 * time.Millisecond
+	finalAttemptTime = 500 * time.Millisecond
 
 	// Dropped bytes that are unsafe to resend on a new connection rely on TCP retransmission, which succeeds only if the listen
 	// queue has room. So new connects pause once such a connection is blockAfter old. They resume at maxHold: the host may be
@@ -51,9 +51,9 @@ func (*DroppedError) Error() string { return "the server's listen queue has drop
 // A Ticket is the permit for one dial under a [Pacer]'s limit on concurrent connects. The zero value is for a dial without a
 // limit.
 type Ticket struct {
-	pacer    *Pacer
-	taken    time.Time // when the dial was reserved with Pacer.Reserve; zero if it was not
-	observed *Pacer    // the server's pacer, if the dial does not count against its connect limit
+	pacer      *Pacer
+	reservedAt time.Time // when the dial was reserved with Pacer.Reserve; zero if it was not
+	observed   *Pacer    // the server's pacer, if the dial does not count against its connect limit
 	// Waited is the part of the connect timeout that the client has already used up. It counts only the time in which
 	// the server has accepted no connection at all.
 	Waited time.Duration
@@ -70,15 +70,15 @@ func (p *Pacer) Begin(reserved, since time.Time) Ticket {
 		p.inFlight++
 	}
 	if since.IsZero() || p.stalledSince.IsZero() {
-		return Ticket{pacer: p, taken: reserved}
+		return Ticket{pacer: p, reservedAt: reserved}
 	}
-	return Ticket{pacer: p, taken: reserved, Waited: time.Since(latest(since, p.stalledSince))}
+	return Ticket{pacer: p, reservedAt: reserved, Waited: time.Since(latest(since, p.stalledSince))}
 }
 
 // Within returns a copy of t in which the time already spent waiting is capped, so that enough of the connect timeout
 // remains for one more dial.
 func (t Ticket) Within(timeout time.Duration) Ticket {
-	t.Waited = max(min(t.Waited, timeout-lastTry), 0)
+	t.Waited = max(min(t.Waited, timeout-finalAttemptTime), 0)
 	return t
 }
 
@@ -103,14 +103,14 @@ func (p *Pacer) Observe() Ticket { return Ticket{observed: p} }
 // A Watch monitors the TCP state of one dial, to detect whether the server's listen queue has dropped it. It belongs to one
 // goroutine.
 type Watch struct {
-	pacer    *Pacer        // nil once the monitoring has ended
-	taken    time.Time     // when the dial began to count against the limit on concurrent connects
-	held     time.Duration // how long the dial counted against the connect limit; set once it has connected
-	began    time.Time
-	deadline time.Time // the end of the connect timeout; zero for none
-	resentAt time.Time // when a check first saw that the kernel had retransmitted the SYN
-	isPaced  bool      // the dial began while connects to the server were throttled
-	isStuck  bool      // the connection is counted as dropped, but stays open for a TCP retransmission
+	pacer        *Pacer        // nil once the monitoring has ended
+	countedSince time.Time     // when the dial began to count against the limit on concurrent connects
+	connectTime  time.Duration // how long the dial counted against the connect limit; set once it has connected
+	began        time.Time
+	deadline     time.Time // the end of the connect timeout; zero for none
+	resentAt     time.Time // when a check first saw that the kernel had retransmitted the SYN
+	isPaced      bool      // the dial began while connects to the server were throttled
+	isStuck      bool      // the connection is counted as dropped, but stays open for a TCP retransmission
 
 	mayRepeat, isOverdue, wasConnected, isBlocker, isRTTProbe bool
 }
@@ -122,9 +122,9 @@ func (t Ticket) Watch(timeout time.Duration) Watch {
 		return Watch{}
 	}
 	w := Watch{pacer: t.pacer, began: time.Now(), mayRepeat: t.Repeats < maxRepeats}
-	w.taken = t.taken
-	if w.taken.IsZero() {
-		w.taken = w.began
+	w.countedSince = t.reservedAt
+	if w.countedSince.IsZero() {
+		w.countedSince = w.began
 	}
 	if timeout > 0 {
 		w.deadline = w.began.Add(timeout - t.Waited)
@@ -156,7 +156,7 @@ func (w *Watch) FirstCheckDelay() time.Duration {
 	}
 	w.pacer.mu.Lock()
 	defer w.pacer.mu.Unlock()
-	return w.pacer.allowance(w.began)
+	return w.pacer.ackTimeout(w.began)
 }
 
 // A State is the TCP progress of a new connection, from which [Watch.Check] decides whether the server has dropped it.
@@ -188,11 +188,11 @@ func (w *Watch) Check(s State) (next time.Duration, err error) {
 		if s.RTT == 0 && w.isPaced {
 			s.RTT = now.Sub(w.began)
 		}
-		p.noteAcknowledged(now, s.RTT, w.held)
+		p.noteAcknowledged(now, s.RTT, w.connectTime)
 		w.end()
 		return 0, nil
 	}
-	next, isDropped := w.judge(s, now)
+	next, isDropped := w.detectDrop(s, now)
 	if isDropped && !w.isStuck {
 		p.noteDrop(now, w)
 		w.isStuck = true
@@ -204,7 +204,7 @@ func (w *Watch) Check(s State) (next time.Duration, err error) {
 		}
 	}
 	canResend := s.Connected && s.Repeatable && w.mayRepeat
-	canRedial := !s.Connected && !w.isLastTry(now)
+	canRedial := !s.Connected && !w.isFinalAttempt(now)
 	switch age := now.Sub(w.began); {
 	case isDropped && canResend, isDropped && canRedial:
 		w.end()
@@ -227,7 +227,7 @@ func (w *Watch) CheckResent() error {
 	p, now := w.pacer, time.Now()
 	p.mu.Lock()
 	defer p.notifyAndUnlock()
-	if p.suspended || !p.isPacing(now) || p.allowance(now) >= rttProbeTime || w.isLastTry(now) {
+	if p.suspended || !p.isPacing(now) || p.ackTimeout(now) >= rttProbeTime || w.isFinalAttempt(now) {
 		return nil
 	}
 	if !w.isStuck {
@@ -240,9 +240,9 @@ func (w *Watch) CheckResent() error {
 // noteConnected records that the TCP handshake is complete, and stops counting w as a connect in progress. The caller
 // must hold w.pacer.mu.
 func (w *Watch) noteConnected(s State, now time.Time) {
-	w.wasConnected, w.isStuck, w.held = true, false, now.Sub(w.taken)
+	w.wasConnected, w.isStuck, w.connectTime = true, false, now.Sub(w.countedSince)
 	if !w.isPaced { // an unthrottled dial is polled late, so the round trip is a better estimate
-		w.held = s.RTT
+		w.connectTime = s.RTT
 	}
 	w.leaveWindow()
 }
@@ -270,16 +270,16 @@ func (w *Watch) keepAsRTTProbe(now time.Time) bool {
 	return isStalled && w.isRTTProbe
 }
 
-// isLastTry reports whether the client has almost used up its connect timeout. The caller must hold w.pacer.mu.
-func (w *Watch) isLastTry(now time.Time) bool {
-	return !w.deadline.IsZero() && w.deadline.Sub(now) <= lastTry && !w.pacer.progressAt.After(w.began)
+// isFinalAttempt reports whether the client has almost used up its connect timeout. The caller must hold w.pacer.mu.
+func (w *Watch) isFinalAttempt(now time.Time) bool {
+	return !w.deadline.IsZero() && w.deadline.Sub(now) <= finalAttemptTime && !w.pacer.progressAt.After(w.began)
 }
 
-// judge reports whether the server has dropped an unacknowledged connection, and how long to wait before the next
+// detectDrop reports whether the server has dropped an unacknowledged connection, and how long to wait before the next
 // check. The caller must hold w.pacer.mu.
-func (w *Watch) judge(s State, now time.Time) (next time.Duration, isDropped bool) {
+func (w *Watch) detectDrop(s State, now time.Time) (next time.Duration, isDropped bool) {
 	p, age := w.pacer, now.Sub(w.began)
-	allowance, isPacing := p.allowance(now), p.isPacing(now)
+	ackTimeout, isPacing := p.ackTimeout(now), p.isPacing(now)
 	if !s.Connected && s.Resent && w.resentAt.IsZero() {
 		w.resentAt = now
 	}
@@ -287,26 +287,26 @@ func (w *Watch) judge(s State, now time.Time) (next time.Duration, isDropped boo
 	case p.suspended:
 		return max(slowPoll, age/8), false
 	case s.Connected && s.Resent && s.Repeatable && w.mayRepeat:
-		return waitFor(allowance+dataMargin, s.SinceSent)
+		return waitFor(ackTimeout+dataMargin, s.SinceSent)
 	case s.Connected && s.Resent && p.overflowAt.After(w.began):
-		return waitFor(allowance, s.SinceSent)
+		return waitFor(ackTimeout, s.SinceSent)
 	case s.Connected && isPacing:
 		return min(max(fastPoll, age/2), slowPoll), false
 	case s.Connected:
 	case isPacing:
-		return waitFor(allowance, age)
+		return waitFor(ackTimeout, age)
 	case !w.resentAt.IsZero():
-		return waitFor(allowance, now.Sub(w.resentAt))
-	case !w.isOverdue && p.rtt+p.fastest > 0 && age >= allowance+overdueAfter:
+		return waitFor(ackTimeout, now.Sub(w.resentAt))
+	case !w.isOverdue && p.rtt+p.fastest > 0 && age >= ackTimeout+overdueAfter:
 		w.isOverdue = true
 		return slowPoll, p.noteLoss()
 	}
 	return slowPoll, false
 }
 
-func waitFor(allowance, elapsed time.Duration) (next time.Duration, hasPassed bool) {
-	if elapsed < allowance {
-		return allowance - elapsed, false
+func waitFor(ackTimeout, elapsed time.Duration) (next time.Duration, hasPassed bool) {
+	if elapsed < ackTimeout {
+		return ackTimeout - elapsed, false
 	}
 	return maxBackoff, true
 }
@@ -322,10 +322,10 @@ func (w *Watch) Rejected() error {
 		p.rtt = time.Microsecond
 	}
 	p.noteDrop(now, w)
-	time.AfterFunc(p.allowance(now), p.Cancel)
-	isLastTry := w.isLastTry(now)
+	time.AfterFunc(p.ackTimeout(now), p.Cancel)
+	isFinalAttempt := w.isFinalAttempt(now)
 	w.pacer = nil
-	if isLastTry {
+	if isFinalAttempt {
 		return nil
 	}
 	return &DroppedError{Dialed: w.began}

@@ -16,15 +16,15 @@ type Name struct {
 	r    *Resolver
 	host string
 
-	answer            // the last successful answer
-	omitted []Omitted // recent addresses that the answer lacks, newest first; copy-on-write
-	err     error     // the error of the latest lookup
-	settled bool      // a lookup has finished, or an answer was restored from the previous process
-	asked   time.Time // when the latest lookup began
-	expires time.Time
-	recheck time.Time // the early expiry of any answer whose lookup began before this time; see [Resolver.Prepare]
-	pending *lookup
-	turn    int // round-robin index of [Resolver.Next]
+	answer                // the last successful answer
+	omitted     []Omitted // recent addresses that the answer lacks, newest first; copy-on-write
+	err         error     // the error of the latest lookup
+	settled     bool      // a lookup has finished, or an answer was restored from the previous process
+	lookupStart time.Time // when the latest lookup began
+	expires     time.Time
+	recheck     time.Time // the early expiry of any answer whose lookup began before this time; see [Resolver.Prepare]
+	pending     *lookup
+	nextIndex   int // round-robin index of [Resolver.Next]
 
 	holders int  // number of unreleased calls of [Resolver.Hold]
 	used    bool // some caller has used the name without holding it
@@ -37,7 +37,7 @@ type Name struct {
 type answer struct {
 	addrs   []netip.Addr
 	others  []netip.Addr // further addresses found by repeating the lookup
-	sources []question   // the DNS questions that gave the addresses; see [trace.verdict]
+	sources []question   // the DNS questions that gave the addresses; see [trace.correctError]
 }
 
 // Hold pins the host name of a backend in the cache until [Name.Release], even if the cache is full. It waits for the
@@ -131,13 +131,13 @@ func (n *Name) start() {
 		return
 	}
 	ctx, cancel := context.WithCancel(context.Background())
-	n.asked = time.Now()
-	n.pending = &lookup{began: n.asked, cancel: cancel, done: make(chan struct{})}
+	n.lookupStart = time.Now()
+	n.pending = &lookup{began: n.lookupStart, cancel: cancel, done: make(chan struct{})}
 	n.r.lookups = append(n.r.lookups, n.pending)
 	known := n.answer
 	go func() {
 		defer cancel()
-		found, err := n.r.ask(ctx, "ip", n.host, known.sources)
+		found, err := n.r.lookupOnce(ctx, "ip", n.host, known.sources)
 		if err == nil {
 			found.addrs = n.r.complete(ctx, n.host, found.addrs, known)
 			if found.needsSamples(known) {
@@ -155,11 +155,11 @@ func (r *Resolver) complete(ctx context.Context, host string, found []netip.Addr
 		if slices.ContainsFunc(found, isOfFamily) || !slices.ContainsFunc(known.addrs, isOfFamily) {
 			continue
 		}
-		more, err := r.ask(ctx, network, host, known.sources)
+		more, err := r.lookupOnce(ctx, network, host, known.sources)
 		if err != nil && !isNotFound(err) {
 			more.addrs = slices.DeleteFunc(slices.Clone(known.addrs), func(a netip.Addr) bool { return !isOfFamily(a) })
 		}
-		return InOrder(append(found, more.addrs...))
+		return IPv4First(append(found, more.addrs...))
 	}
 	return found
 }
@@ -175,8 +175,8 @@ func (n *Name) finish(found answer, err error) {
 	if err == nil {
 		n.omitted = n.omittedBy(found)
 		n.answer, n.expires = found, time.Now().Add(ttl)
-		if n.asked.Before(n.recheck) {
-			n.expires = n.asked.Add(max(n.recheck.Sub(n.asked), minInterval))
+		if n.lookupStart.Before(n.recheck) {
+			n.expires = n.lookupStart.Add(max(n.recheck.Sub(n.lookupStart), minInterval))
 		}
 		n.endDenial()
 	} else if isNotFound(err) {

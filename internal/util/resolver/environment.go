@@ -5,9 +5,9 @@ import (
 	"os"
 )
 
-// variable is the environment variable that passes the cached names to a new process, which needs them to check its
+// envVar is the environment variable that passes the cached names to a new process, which needs them to check its
 // configuration before it has read the snapshot.
-const variable = "KZFAST_KNOWN_NAMES"
+const envVar = "KZFAST_KNOWN_NAMES"
 
 // maxExported is half of what Linux allows for one variable, in bytes.
 const maxExported = 64 << 10
@@ -20,7 +20,7 @@ func (r *Resolver) Export() error {
 			return err
 		}
 		if len(text) <= maxExported {
-			return os.Setenv(variable, string(text))
+			return os.Setenv(envVar, string(text))
 		}
 	}
 }
@@ -28,7 +28,7 @@ func (r *Resolver) Export() error {
 // Import restores the names that the previous process has exported, if any.
 func (r *Resolver) Import() {
 	var names []KeptName
-	if json.Unmarshal([]byte(os.Getenv(variable)), &names) == nil {
+	if json.Unmarshal([]byte(os.Getenv(envVar)), &names) == nil {
 		r.Restore(names)
 	}
 }

@@ -47,7 +47,7 @@ func (r *Resolver) sample(ctx context.Context, host string, a answer) (others []
 	ctx, cancel := context.WithTimeout(ctx, sampleTime)
 	defer cancel()
 	for i, quiet := 0, 0; i < maxSamples && quiet < quietSamples; i++ {
-		next, err := r.ask(ctx, "ip", host, a.sources)
+		next, err := r.lookupOnce(ctx, "ip", host, a.sources)
 		if err != nil || len(next.addrs) != len(a.addrs) {
 			break
 		}
@@ -73,7 +73,7 @@ func (a answer) size() int {
 // omittedBy returns the new value of n.omitted for the answer next. Held lock: mu.
 func (n *Name) omittedBy(next answer) (list []Omitted) {
 	isComplete := len(next.others) == 0 && (next.size() != route53Limit || next.size() < n.size())
-	justSeen := InOrder(slices.Concat(n.addrs, next.others))
+	justSeen := IPv4First(slices.Concat(n.addrs, next.others))
 	for _, addr := range without(justSeen, next.addrs) {
 		list = append(list, Omitted{addr, time.Now(), isComplete})
 	}

@@ -28,9 +28,9 @@ const (
 	fileCacheTime = 5 * time.Second
 	// Grace is how long a caller waits for a newer answer to a name that has been looked up before.
 	Grace = 250 * time.Millisecond
-	// Patience is how long a start or a reload waits for a new name. With the default timeout of 5 s, it is enough to
+	// NewNameTimeout is how long a start or a reload waits for a new name. With the default timeout of 5 s, it is enough to
 	// reach the last of the three name servers that resolv.conf may list.
-	Patience = 12 * time.Second
+	NewNameTimeout = 12 * time.Second
 )
 
 // Default is the resolver of the process.
@@ -74,8 +74,8 @@ func (r *Resolver) Next(host string) (netip.Addr, bool) {
 	if n == nil || len(n.addrs) == 0 {
 		return netip.Addr{}, false
 	}
-	n.turn = (n.turn + 1) % len(n.addrs)
-	return n.addrs[n.turn], true
+	n.nextIndex = (n.nextIndex + 1) % len(n.addrs)
+	return n.addrs[n.nextIndex], true
 }
 
 // Lookup returns the addresses of host, which may be a literal. It waits for a name that has none yet.
@@ -144,7 +144,7 @@ func (r *Resolver) lookup(ctx context.Context, host string, force bool) ([]netip
 // in flight, so that a silent name server delays a reload once, and not once for each name. Held lock: mu.
 func (r *Resolver) graceEnd() time.Time { return r.lookups[0].began.Add(Grace) }
 
-// Prepare resolves the names of a configuration concurrently. It waits up to [Patience] for new names and [Grace] for
+// Prepare resolves the names of a configuration concurrently. It waits up to [NewNameTimeout] for new names and [Grace] for
 // others. The answers expire early, since they may not reflect a recent edit of /etc/hosts or resolv.conf.
 func (r *Resolver) Prepare(hosts ...string) {
 	deadlines := make(map[*lookup]time.Time)
@@ -156,7 +156,7 @@ func (r *Resolver) Prepare(hosts ...string) {
 		}
 		n.recheck = time.Now().Add(fileCacheTime)
 		n.start()
-		if deadlines[n.pending] = n.pending.began.Add(Patience); n.settled {
+		if deadlines[n.pending] = n.pending.began.Add(NewNameTimeout); n.settled {
 			deadlines[n.pending] = r.graceEnd()
 		}
 	}
@@ -183,12 +183,12 @@ func (l *lookup) wait(ctx context.Context) error {
 
 // Query asks the name servers, bypassing the cache, for a diagnosis of DNS itself.
 func (r *Resolver) Query(ctx context.Context, host string) ([]netip.Addr, error) {
-	found, err := r.ask(ctx, "ip", host, nil)
+	found, err := r.lookupOnce(ctx, "ip", host, nil)
 	return found.addrs, err
 }
 
-// ask looks host up once. Its error is "no such host" only if the name is gone; see [trace.verdict].
-func (r *Resolver) ask(ctx context.Context, network, host string, sources []question) (answer, error) {
+// lookupOnce looks host up once. Its error is "no such host" only if the name is gone; see [trace.correctError].
+func (r *Resolver) lookupOnce(ctx context.Context, network, host string, sources []question) (answer, error) {
 	var t trace
 	system := r.System
 	if system == nil {
@@ -198,14 +198,14 @@ func (r *Resolver) ask(ctx context.Context, network, host string, sources []ques
 	if err == nil && len(found) == 0 {
 		err = notFound(host)
 	}
-	if err := t.verdict(host, err, sources); err != nil {
+	if err := t.correctError(host, err, sources); err != nil {
 		return answer{}, err
 	}
-	return answer{addrs: InOrder(found), sources: t.sources(sources)}, nil
+	return answer{addrs: IPv4First(found), sources: t.sources(sources)}, nil
 }
 
-// InOrder returns the addresses without duplicates, IPv4 first.
-func InOrder(found []netip.Addr) (out []netip.Addr) {
+// IPv4First returns the addresses without duplicates, IPv4 first.
+func IPv4First(found []netip.Addr) (out []netip.Addr) {
 	for _, v4 := range []bool{true, false} {
 		for _, a := range found {
 			if a = a.Unmap(); a.Is4() == v4 && !slices.Contains(out, a) {

@@ -96,7 +96,7 @@ func TestNewNamesAreLookedUpSideBySide(t *testing.T) {
 		}
 		dns.set(oldAddr, nil, time.Hour)
 		began = time.Now()
-		if r.Prepare("d", "e"); time.Since(began) != Patience {
+		if r.Prepare("d", "e"); time.Since(began) != NewNameTimeout {
 			t.Errorf("silent name servers held up a start for %v", time.Since(began))
 		}
 	})
@@ -218,7 +218,7 @@ func TestFullCacheReplacesExpiredNames(t *testing.T) {
 }
 
 func TestNextProcessKnowsTheNames(t *testing.T) {
-	t.Setenv(variable, "")
+	t.Setenv(envVar, "")
 	var old, next Resolver
 	old.Restore([]KeptName{{Host: "a", Addrs: []netip.Addr{oldAddr}}})
 	if err := old.Export(); err != nil {
@@ -270,7 +270,7 @@ func TestFailedQueryOfOneFamilyKeepsItsAddresses(t *testing.T) {
 
 func TestAddressesInOrder(t *testing.T) {
 	a := func(s string) netip.Addr { return netip.MustParseAddr(s) }
-	got := InOrder([]netip.Addr{a("2001:db8::1"), a("::ffff:192.0.2.1"), a("192.0.2.2"), a("192.0.2.1"), a("2001:db8::1")})
+	got := IPv4First([]netip.Addr{a("2001:db8::1"), a("::ffff:192.0.2.1"), a("192.0.2.2"), a("192.0.2.1"), a("2001:db8::1")})
 	if want := []netip.Addr{a("192.0.2.1"), a("192.0.2.2"), a("2001:db8::1")}; !slices.Equal(got, want) {
 		t.Errorf("InOrder = %v, want %v", got, want)
 	}

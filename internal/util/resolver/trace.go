@@ -92,10 +92,10 @@ func outcomeOf(h dnsmessage.Header, p *dnsmessage.Parser, kind dnsmessage.Type) 
 	return failed
 }
 
-// verdict corrects err, the result of looking up host, so that "no such host" is reported only if the name is really
+// correctError corrects err, the result of looking up host, so that "no such host" is reported only if the name is really
 // gone. sources are the questions that gave the previous answer, and only their outcome decides that. Without sources,
 // every question must have been denied.
-func (t *trace) verdict(host string, err error, sources []question) error {
+func (t *trace) correctError(host string, err error, sources []question) error {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	knowsSource := slices.ContainsFunc(sources, func(q question) bool { return t.outcomes[q] != notAsked })

@@ -70,7 +70,7 @@ func TestGoneIsToldFromFailingAtEveryStep(t *testing.T) {
 			}
 		}
 		for sources, want := range []string{c.unknown, c.known} {
-			if err := tr.verdict("app", results[c.reported], steps[:sources]); (err == nil) != (want == "found") || isNotFound(err) != (want == "gone") {
+			if err := tr.correctError("app", results[c.reported], steps[:sources]); (err == nil) != (want == "found") || isNotFound(err) != (want == "gone") {
 				t.Errorf("%s, with %d sources: got %v, want %s", c.responses, sources, err, want)
 			}
 		}

@@ -38,7 +38,7 @@ func (r *Resolver) Unreachable(addr netip.Addr) (lookedUp <-chan struct{}) {
 		}
 		n.startRetrying(addr)
 		n.startIfAllowed()
-		if n.pending != nil && time.Since(n.asked) < Grace {
+		if n.pending != nil && time.Since(n.lookupStart) < Grace {
 			lookedUp = n.pending.done
 		}
 	}
@@ -67,7 +67,7 @@ func (n *Name) isRetryOver() bool {
 func (n *Name) wasMissing() bool { return n.settled && len(n.addrs) == 0 || n.denial != nil }
 
 func (n *Name) startIfAllowed() {
-	if time.Since(n.asked) >= minInterval {
+	if time.Since(n.lookupStart) >= minInterval {
 		n.start()
 	}
 }
@@ -80,7 +80,7 @@ func (n *Name) onRetry() {
 		return
 	}
 	n.startIfAllowed()
-	next := time.Until(n.asked.Add(minInterval))
+	next := time.Until(n.lookupStart.Add(minInterval))
 	if next <= 0 { // the lookup in flight is slow
 		next = minInterval
 	}

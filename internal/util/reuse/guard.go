@@ -79,11 +79,11 @@ func (g *Guard) EndCallback() {
 		g.scope.End()
 	}
 	if g.hasPanicked || len(g.released) > 0 {
-		g.settle()
+		g.finishCallback()
 	}
 }
 
-func (g *Guard) settle() {
+func (g *Guard) finishCallback() {
 	if g.hasPanicked {
 		g.hasPanicked, g.released = false, nil
 		for _, reset := range g.resets {

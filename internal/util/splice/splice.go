@@ -12,7 +12,7 @@ import "time"
 // A Conn is a connection on an event loop; see session.Transport.
 type Conn interface {
 	Send(p []byte)
-	Over() bool
+	Congested() bool
 	Sending() bool
 	Pause()
 	Resume()
@@ -48,7 +48,7 @@ func (e *End) Data(p []byte) {
 		return
 	}
 	to.Send(p)
-	if to.Over() && e.Conn != nil {
+	if to.Congested() && e.Conn != nil {
 		e.Conn.Pause()
 	}
 	e.restartLinger()
@@ -80,7 +80,7 @@ func (e *End) restartLinger() {
 
 // Timeout closes a half-closed splice that has been idle, unless it is idle only because of backpressure.
 func (e *End) Timeout() {
-	if to := e.peer.Conn; to != nil && to.Over() && e.peer.SawEOF {
+	if to := e.peer.Conn; to != nil && to.Congested() && e.peer.SawEOF {
 		e.restartLinger()
 		return
 	}

@@ -28,12 +28,12 @@ type packetInfo struct {
 // Send sends one datagram without blocking. If f.Local cannot be used as the source, such as a floating IP that has
 // moved to another host, the system chooses the source. Send is safe for any goroutine.
 func (s *Socket) Send(data []byte, f Flow) error {
-	var fault error
+	var sendErr error
 	err := s.raw.Write(func(fd uintptr) bool {
-		fault = send(int(fd), data, f)
+		sendErr = send(int(fd), data, f)
 		return true
 	})
-	return errors.Join(err, fault)
+	return errors.Join(err, sendErr)
 }
 
 func send(fd int, data []byte, f Flow) error {

@@ -96,7 +96,7 @@ var feedScenarios = map[string]func(*feed){
 	"gone during an upgrade, without a substitute": func(f *feed) {
 		f.ip("link del eth0")
 		f.route("vpn0")
-		kept := f.socket.Keep()
+		kept := f.socket.Snapshot()
 		f.socket = f.keep(inherit(f.socket.UDPConn))
 		f.socket.Restore(kept, f.group, f.name)
 		f.wantOn("")

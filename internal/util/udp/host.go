@@ -18,8 +18,8 @@ type Host struct {
 	groups     map[int][]net.Addr // groups caches the joined multicast groups, by interface index.
 }
 
-// find returns the first interface for which fits reports true, or errNoInterface.
-func (h *Host) find(fits func(net.Interface) bool) (*net.Interface, error) {
+// find returns the first interface for which match reports true, or errNoInterface.
+func (h *Host) find(match func(net.Interface) bool) (*net.Interface, error) {
 	if h.interfaces == nil {
 		all, err := netif.Links()
 		if err != nil {
@@ -27,7 +27,7 @@ func (h *Host) find(fits func(net.Interface) bool) (*net.Interface, error) {
 		}
 		h.interfaces, h.groups = all, make(map[int][]net.Addr)
 	}
-	at := slices.IndexFunc(h.interfaces, fits)
+	at := slices.IndexFunc(h.interfaces, match)
 	if at < 0 {
 		return nil, errNoInterface
 	}

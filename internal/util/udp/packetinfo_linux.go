@@ -15,9 +15,9 @@ func (s *Socket) requestPacketInfo() {
 	s.setOption(unix.IPPROTO_IPV6, unix.IPV6_RECVPKTINFO, 1)
 }
 
-// refuseOtherMemberships tells the kernel not to deliver datagrams of groups that only other sockets have joined. That
+// disableMulticastAll tells the kernel not to deliver datagrams of groups that only other sockets have joined. That
 // saves reading datagrams which the socket's [groupScope] would drop.
-func (s *Socket) refuseOtherMemberships(group netip.Addr) {
+func (s *Socket) disableMulticastAll(group netip.Addr) {
 	if group.Is4() {
 		s.setOption(unix.IPPROTO_IP, unix.IP_MULTICAST_ALL, 0)
 	} else {

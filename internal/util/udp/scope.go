@@ -48,7 +48,7 @@ func (s *Socket) setScope(group netip.Addr, name string, index int) {
 	key := groupKey(group, s.boundTo().Port())
 	if name != "" {
 		splitGroups.Store(key, true)
-		s.refuseOtherMemberships(key.Addr())
+		s.disableMulticastAll(key.Addr())
 	}
 	s.scope.Store(&groupScope{group: key, index: index})
 }

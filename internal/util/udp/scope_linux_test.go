@@ -116,7 +116,7 @@ var scopeScenarios = map[string]func(sharedPort){
 		p.open(p.own, "eth1")
 		s := testkit.Must(inherit(old.UDPConn))
 		defer s.Close()
-		s.Restore(old.Keep(), p.own.Addr(), "")
+		s.Restore(old.Snapshot(), p.own.Addr(), "")
 		p.send(p.own, "eth1", "other")
 		p.send(p.own, "eth0", "own")
 		p.want(s, "own")

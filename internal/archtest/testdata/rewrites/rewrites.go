@@ -18,5 +18,5 @@ func Rewrite(r *request, t *resolve.Target[*front.Route]) *[]byte {
 	t.Route = nil
 	for _, t.Authority = range [][]byte{nil} {
 	}
-	return &r.Below
+	return &r.Subpath
 }

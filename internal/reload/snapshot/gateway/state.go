@@ -77,7 +77,7 @@ type state struct {
 type keptLoop struct {
 	Uptime        time.Duration  // Uptime is how long the loop's worker has run.
 	Streams       *columns.Table // Streams has the saved state of each connection, as rows of accept.KeptStream.
-	Conversations *columns.Table // Conversations has the saved state of each session, as rows of session.Kept.
+	Conversations *columns.Table // Conversations has the saved state of each session, as rows of session.Snapshot.
 	Requests      []accept.KeptRequest
 	Arrivals      []accept.KeptRequest // Arrivals are connections that have yet to send a PROXY header or to begin TLS.
 	Endings       []int                // Endings has the indexes of the streams that only remain to be closed.

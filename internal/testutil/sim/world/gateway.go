@@ -72,7 +72,7 @@ func (g *Gateway) start(reading conf.Options, snapshot []byte) error {
 	if err != nil {
 		return err
 	}
-	o := gateway.Options{Logger: g.logger(), Version: version, Resolver: resolver.Default, Before: snapshot, Commit: func() {}}
+	o := gateway.Options{Logger: g.logger(), Version: version, Resolver: resolver.Default, Snapshot: snapshot, Commit: func() {}}
 	if o.Access, err = openAccessLog(cfg); err != nil {
 		return err
 	}

@@ -1,0 +1,151 @@
+package proxy
+
+import (
+	"bytes"
+	"errors"
+	"os"
+	"time"
+
+	"github.com/kzfast/kzfast/internal/dialinfo"
+	"github.com/kzfast/kzfast/internal/httpproto/headers"
+	"github.com/kzfast/kzfast/internal/httpproto/http1"
+	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/session/websocket"
+	"github.com/kzfast/kzfast/internal/upstream"
+	"github.com/kzfast/kzfast/wsproto"
+)
+
+// A HTTPProxy is an HTTP reverse proxy (http.proxy) that delegates its WebSocket upgrades to a [Service]. Both share one
+// backend pool, which the Site starts, stops and activates.
+type HTTPProxy interface {
+	Pool() *upstream.Pool
+	// RequestFields returns the header fields that the HTTP proxy would send to a backend for the handshake r.
+	RequestFields(r *session.Request) []http1.Field
+	// ResponseRewriter returns a function that applies the HTTP proxy's header rules to the backend's response to r.
+	ResponseRewriter(w *session.Worker, r *session.Request) func(*upstream.Lease, *http1.Response) []http1.Field
+}
+
+// openPool returns a new upstream pool for the targets. If s shares the pool of an HTTP proxy, it registers with that
+// pool and returns it instead.
+func (s *Service) openPool() *upstream.Pool {
+	if s.ownsPool() {
+		var backends []*upstream.Backend
+		for _, t := range s.o.Targets {
+			backends = append(backends, &upstream.Backend{URI: t.URI, Addrs: t.Addrs, Probe: t.Probe, Datagrams: dialinfo.CarriesDatagrams(t.Path)})
+		}
+		o := s.o.Upstream
+		o.State, o.Owner = s.upstream, s
+		return upstream.New(backends, o, s.o.Logger)
+	}
+	view := upstream.View{Owner: s, SeparateLimits: s.o.Separate}
+	for _, t := range s.o.Targets {
+		view.URIs = append(view.URIs, t.URI)
+	}
+	s.o.HTTPProxy.Pool().SetView(view)
+	return s.o.HTTPProxy.Pool()
+}
+
+func (s *Service) ownsPool() bool { return s.o.HTTPProxy == nil }
+
+// followsHTTPProxy reports whether WebSocket handshakes follow the header rules of the HTTP proxy that shares the backend pool.
+func (s *Service) followsHTTPProxy() bool { return s.o.HTTPProxy != nil && !s.o.Separate }
+
+// stats returns the statistics of the service's own connections, by target.
+func (s *Service) stats() (list []*upstream.Stats) {
+	if s.ownsPool() {
+		return upstream.StatsOf(s.upstreams.Backends())
+	}
+	for _, b := range s.upstreams.Backends() {
+		list = append(list, b.ViewStats())
+	}
+	return list
+}
+
+// httpProxyFields returns the headers that the HTTP proxy would forward for r, except those generated for each WebSocket
+// handshake.
+func (s *Service) httpProxyFields(r *session.Request) []http1.Field {
+	fields := []http1.Field{} // The result must not be nil, which would mean that the request is not forwarded.
+	for _, f := range s.o.HTTPProxy.RequestFields(r) {
+		if hidden := s.o.Forwarding.Hidden; hidden != nil && http1.EqualFold(f.Name, "Cookie") {
+			f.Value = http1.WithoutCookies(f.Value, hidden)
+			if len(f.Value) == 0 {
+				continue
+			}
+		}
+		switch {
+		case http1.HasPrefix(f.Name, "Sec-WebSocket-"), http1.HasPrefix(f.Name, "Kz-"), headers.Alike(f.Name, resumeHeader):
+		case http1.IsOneOf(f.Name, "Host", "Expect"), headers.HandshakeHop.Ends(f.Name, nil):
+		default:
+			fields = append(fields, http1.Field{Name: bytes.Clone(f.Name), Value: bytes.Clone(f.Value)})
+		}
+	}
+	return fields
+}
+
+// isFailedHandshake reports whether a backend shared with an HTTP proxy accepted the connection ch, and then dropped it or
+// responded with a gateway error. A client can provoke both, so neither may mark the backend as down for HTTP requests.
+func (p *pair) isFailedHandshake(ch session.Dialed) bool {
+	if ws := websocket.Of(ch); ws == nil || p.s.ownsPool() || !p.awaitsResponse() || !ws.WasReached() || upstream.IsDropped(ws.Cause()) {
+		return false
+	}
+	rejected, ok := errors.AsType[*wsproto.DisagreedError](causeOf(ch))
+	return !ok || p.isServerFault(rejected.Status)
+}
+
+// countResponse records the HTTP status of a backend's handshake response, also in the request statistics of an HTTP proxy
+// that shares the pool.
+func (p *pair) countResponse(status int) {
+	p.lease.Responded(status)
+	if !p.s.ownsPool() {
+		p.lease.Endpoint().RecordResponse(status, clock()-p.began)
+	}
+}
+
+// handshakeRetry is the delay before backends that have failed a client's handshake are tried again, if kz:handover is on.
+const handshakeRetry = time.Second
+
+// retriesOwnEndpoint reports whether to redial a sticky client's backend once after the backend dropped the handshake
+// without a response. A dead backend refuses the second connection, and only then does the client get another backend.
+func retriesOwnEndpoint(p *pair, err error) bool {
+	_, hasResponse := errors.AsType[*wsproto.DisagreedError](err)
+	if hasResponse || errors.Is(err, os.ErrDeadlineExceeded) {
+		return false
+	}
+	return p.lease.IsSticky() && p.handover == nil && p.sends == 1 && len(p.s.upstreams.Endpoints()) > 1
+}
+
+// onFailedHandshake retries a failed handshake by the rules of the HTTP proxy that shares the pool. If kz:handover is on,
+// the backends may be restarting, so retries go on until [Options].Wait has passed.
+func (p *pair) onFailedHandshake(err error) {
+	if rejected, ok := errors.AsType[*wsproto.DisagreedError](err); ok {
+		p.countResponse(rejected.Status)
+	} else {
+		p.lease.Endpoint().Dropped()
+	}
+	p.logAttempt(err)
+	if retriesOwnEndpoint(p, err) {
+		p.dial()
+		return
+	}
+	p.lease.Skip(err)
+	if !p.mayResend() {
+		p.attempt().Continue(err)
+		return
+	}
+	if p.handover == nil {
+		if !p.lease.IsSticky() && !errors.Is(err, os.ErrDeadlineExceeded) {
+			err = p.lease.Acquire()
+		}
+		p.attempt().Continue(err)
+		return
+	}
+	switch left := p.handover.waitingSince + p.s.o.Wait - clock(); {
+	case left <= 0:
+		p.attempt().Continue(err)
+	case p.lease.Acquire() == nil:
+		p.attempt().Continue(nil)
+	default:
+		p.state, p.lease = stateQueued, p.s.upstreams.NewLease(p.lease.Request())
+		p.w.Loop.After(min(left, handshakeRetry), p.redial)
+	}
+}
