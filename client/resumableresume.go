@@ -25,7 +25,7 @@ var errNotResumable = errors.New("the member does not know resumable sessions")
 // waiting does not lose the session.
 func resumeDelay(failures int, retryAfter, left time.Duration) time.Duration {
 	retryAfter = max(min(retryAfter, left/4), 0)
-	return retryAfter + rand.N(max(retryAfter, backoff.Exponential(minResumeDelay, maxResumeDelay, failures)))
+	return retryAfter + rand.N(max(retryAfter, backoff.Backoff(minResumeDelay, maxResumeDelay, failures)))
 }
 
 // forResume returns a dialer for resuming a session. It is separate from d, which may be dialing concurrently for a

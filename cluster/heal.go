@@ -113,7 +113,7 @@ func newHealer(seeds []seed) *healer {
 
 // run looks until the healer is cancelled. Joins under way end with the transport.
 func (h *healer) run() {
-	tick := coalesce.After(healTick)
+	tick := coalesce.AfterAligned(healTick)
 	for {
 		now := time.Now()
 		h.look(now)
@@ -122,7 +122,7 @@ func (h *healer) run() {
 		case <-h.ctx.Done():
 			return
 		case <-tick:
-			tick = coalesce.After(healTick)
+			tick = coalesce.AfterAligned(healTick)
 		case <-h.wake:
 		}
 	}
@@ -248,7 +248,7 @@ func (h *healer) hear(a netip.AddrPort) {
 		c = h.candidate(a)
 		c.heard = true
 	}
-	if now.Sub(c.tried) >= backoff.Exponential(beaconGap, beaconSlow, c.fails) {
+	if now.Sub(c.tried) >= backoff.Backoff(beaconGap, beaconSlow, c.fails) {
 		c.due = now
 		if c.heard {
 			c.seen = now

@@ -115,7 +115,7 @@ func (l *links) keep(k *link) {
 		if time.Since(begun) > 2*redialSlow {
 			retries = 0
 		}
-		wait := backoff.Exponential(redialFirst, redialSlow, retries)
+		wait := backoff.Backoff(redialFirst, redialSlow, retries)
 		select {
 		case <-k.done:
 			return

@@ -23,7 +23,7 @@ var errFull = errors.New("too many messages wait")
 
 // loop is the one goroutine that changes membership.
 func (c *Cluster) loop() {
-	tick := coalesce.After(loopTick)
+	tick := coalesce.AfterAligned(loopTick)
 	expired := time.Now()
 	for {
 		select {
@@ -34,7 +34,7 @@ func (c *Cluster) loop() {
 				j.run()
 			}
 		case now := <-tick:
-			tick = coalesce.After(loopTick)
+			tick = coalesce.AfterAligned(loopTick)
 			c.reg.tick(time.Now()) // now is when the timer was due
 			c.pub.kick()
 			c.ask(c.reg.wants(now))

@@ -56,7 +56,7 @@ func (r *registry) revisits(now time.Time, room int) (due []netip.AddrPort) {
 		if now.Before(s.revisitAt) || len(due) >= room {
 			continue
 		}
-		s.revisitAt = now.Add(jitter(backoff.Exponential(revisitFirst, revisitSlow, s.revisited)))
+		s.revisitAt = now.Add(jitter(backoff.Backoff(revisitFirst, revisitSlow, s.revisited)))
 		s.revisited++
 		due = append(due, s.member.Addr)
 	}

@@ -183,7 +183,7 @@ func NewKeyFile() []byte {
 // read, and gives the element of <cluster> that names it. A file that exists
 // is left alone.
 func MakeKeyFile(path string) (element string, err error) {
-	err = outfile.Write(path, NewKeyFile(), 0o600, false)
+	err = outfile.WriteOutput(path, NewKeyFile(), 0o600, false)
 	if errors.Is(err, fs.ErrExist) {
 		return "", fmt.Errorf("%w: replacing it would disconnect the members that use it; choose another name", err)
 	}

@@ -46,7 +46,7 @@ func (f Files) read(path string) ([]byte, error) {
 
 // readFile reads a regular file of bounded size.
 func readFile(path string) ([]byte, error) {
-	data, err := textfile.ReadRegular(path, int64(fileSize.max)+1)
+	data, err := textfile.ReadRegularText(path, int64(fileSize.max)+1)
 	if err != nil {
 		return nil, reason(err)
 	}

@@ -130,7 +130,7 @@ func (a *acceptor) starve(errno syscall.Errno) {
 			return
 		}
 	}
-	delay := backoff.Exponential(backoffMin, backoffMax, a.failures)
+	delay := backoff.Backoff(backoffMin, backoffMax, a.failures)
 	a.failures++
 	a.suspend(max(uint32(delay/tick), 1))
 }

@@ -39,7 +39,7 @@ type handshake struct {
 	opened time.Time // by package runclock, as is queued
 
 	queued time.Time // zero while it awaits the ClientHello
-	entry  *overload.Entry[job]
+	entry  *overload.WaitEntry[job]
 	lane   lane
 	ended  bool // without having run
 

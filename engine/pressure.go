@@ -117,7 +117,7 @@ func (w *memoryWatcher) nextSample() <-chan time.Time {
 	if w.isTight() && !w.engine.activity.isIdle() {
 		return time.After(tightSamplePeriod)
 	}
-	return coalesce.After(samplePeriod)
+	return coalesce.AfterAligned(samplePeriod)
 }
 
 func (w *memoryWatcher) isTight() bool {

@@ -26,7 +26,7 @@ func deferPortChoice(fd int) {
 func EphemeralPorts() PortRange {
 	r := PortRange{Setting: "net.ipv4.ip_local_port_range"}
 	var low, high int
-	text, _ := pseudofile.Read("/proc/sys/net/ipv4/ip_local_port_range", make([]byte, 32))
+	text, _ := pseudofile.ReadPseudo("/proc/sys/net/ipv4/ip_local_port_range", make([]byte, 32))
 	if _, err := fmt.Sscan(string(text), &low, &high); err != nil {
 		return r
 	}

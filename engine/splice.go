@@ -39,7 +39,7 @@ func (c *Conn) attachSocket(l *Loop) error {
 
 // A spliceEnd is one end of a splice between a carried conn and a socket.
 type spliceEnd struct {
-	splice.End
+	splice.SpliceEnd
 	c     *Conn
 	other *spliceEnd
 }
@@ -47,7 +47,7 @@ type spliceEnd struct {
 func newSplice() (a, b *spliceEnd) {
 	a, b = new(spliceEnd), new(spliceEnd)
 	a.other, b.other = b, a
-	splice.Join(&a.End, &b.End)
+	splice.Splice(&a.SpliceEnd, &b.SpliceEnd)
 	return a, b
 }
 
@@ -60,7 +60,7 @@ func (e *spliceEnd) open(c *Conn) Handler {
 // EOF reads the state of the opposite direction from the conns, which preserve it across a reload.
 func (e *spliceEnd) EOF() {
 	e.other.SawEOF = e.other.c.flags&flagEOF != 0 || e.c.flags&flagFinSent != 0
-	e.End.EOF()
+	e.SpliceEnd.EOF()
 }
 
 // peerClosed handles a write to a socket whose peer has closed it. The peer may have responded first, for example to a request

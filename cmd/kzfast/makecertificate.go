@@ -48,7 +48,7 @@ Clients must trust %s, for example:
 
 // writeNew leaves what is there alone.
 func writeNew(file string, data []byte, mode fs.FileMode) error {
-	err := outfile.Write(file, data, mode, false)
+	err := outfile.WriteOutput(file, data, mode, false)
 	if errors.Is(err, fs.ErrExist) {
 		return fmt.Errorf("%w; remove it first, or use another directory", err)
 	}

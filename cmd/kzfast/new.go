@@ -141,7 +141,7 @@ func writeDraft(cmd *cobra.Command, file string, f newFlags, defaults conf.Defau
 			fmt.Fprintf(cmd.ErrOrStderr(), "It needs a certificate beside it: kzfast certs --make %s\n", strings.Join(plan.Certified(), " "))
 		}
 		if file != "-" {
-			return outfile.Write(file, []byte(text), 0, true)
+			return outfile.WriteOutput(file, []byte(text), 0, true)
 		}
 		_, err := io.WriteString(cmd.OutOrStdout(), text)
 		return err
@@ -196,7 +196,7 @@ func writeFiles(out io.Writer, file, text string, p *draft.Plan, force bool) err
 }
 
 func writeConfiguration(file, text string) error {
-	if err := outfile.Write(file, []byte(text), 0o644, true); err != nil {
+	if err := outfile.WriteOutput(file, []byte(text), 0o644, true); err != nil {
 		return err
 	}
 	return shareSecret(file) // whatever root's umask is
@@ -210,7 +210,7 @@ func usualFile(firewall bool) string {
 }
 
 // isStream reports whether no other file can stand beside that one.
-func isStream(file string) bool { return file == "-" || outfile.IsStream(file) }
+func isStream(file string) bool { return file == "-" || outfile.IsOutputStream(file) }
 
 // isPEM reports whether file holds a key or a certificate, and so was meant for a flag.
 func isPEM(file string) bool {
@@ -226,7 +226,7 @@ func mayWrite(file string, force bool) error {
 	if file == "-" {
 		return nil
 	}
-	err := outfile.Check(file, force)
+	err := outfile.CheckOutput(file, force)
 	if errors.Is(err, fs.ErrExist) {
 		return fmt.Errorf("%w; name another file, or add --force", err)
 	}

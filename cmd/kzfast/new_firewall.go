@@ -24,7 +24,7 @@ func mayWriteBoth(outer string, force bool) error {
 	if err := mayWrite(outer, force); err != nil {
 		return err
 	}
-	if err := outfile.Check(filepath.Join(filepath.Dir(outer), draft.InnerFile), force); err != nil {
+	if err := outfile.CheckOutput(filepath.Join(filepath.Dir(outer), draft.InnerFile), force); err != nil {
 		return fmt.Errorf("%w; use another directory, or add --force", err)
 	}
 	return nil
@@ -53,10 +53,10 @@ func writeTrusted(file string, text []byte, force bool) error {
 	if old, err := os.ReadFile(file); err == nil && bytes.Contains(old, text) {
 		return nil
 	}
-	if err := outfile.Check(file, force); err != nil {
+	if err := outfile.CheckOutput(file, force); err != nil {
 		return fmt.Errorf("%w; use another directory, or add --force", err)
 	}
-	return outfile.Write(file, text, 0o644, true)
+	return outfile.WriteOutput(file, text, 0o644, true)
 }
 
 // deploymentNotes lists the files that each side of the firewall needs, with warnings about their connection.

@@ -18,7 +18,7 @@ const (
 // Run keeps the history, raises alarms and feeds the streams until ctx ends.
 func (s *Server) Run(ctx context.Context) {
 	defer s.end()
-	seconds := coalesce.After(time.Second)
+	seconds := coalesce.AfterAligned(time.Second)
 	var self api.Member
 	s.remember(time.Now(), &self)
 	for {
@@ -27,7 +27,7 @@ func (s *Server) Run(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		case <-seconds:
-			seconds = coalesce.After(time.Second)
+			seconds = coalesce.AfterAligned(time.Second)
 			s.remember(time.Now(), &self)
 		case <-s.happened:
 			select {

@@ -269,7 +269,7 @@ func readInherited(files map[string][]byte) reader {
 
 // readFile reads a regular file of bounded size.
 func readFile(file string) ([]byte, error) {
-	data, err := textfile.ReadRegular(file, maxFileBytes+1)
+	data, err := textfile.ReadRegularText(file, maxFileBytes+1)
 	if len(data) > maxFileBytes {
 		return nil, fmt.Errorf("it is larger than %d bytes", maxFileBytes)
 	}

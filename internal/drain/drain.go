@@ -111,7 +111,7 @@ func (d *Drainer) Shutdown(ctx context.Context, progress *bulletin.Bulletin) {
 	// A client that is asked to reconnect elsewhere may keep reaching this member again. To end that, close the ports
 	// after the time in which all sessions should have left.
 	closePorts := sync.OnceFunc(func() { d.closePorts(ctx, onlyRefusalHelps) })
-	portsUntil := time.Now().Add(draining.NewSchedule(deadline, sessions).Longest(sessions))
+	portsUntil := time.Now().Add(draining.NewDrainSchedule(deadline, sessions).Longest(sessions))
 	done := func(ctx context.Context) bool {
 		onlyRequests := d.hasOnlyRequests(ctx)
 		if !onlyRequests && time.Now().After(portsUntil) {

@@ -116,7 +116,7 @@ func (d *Drainer) runManual(ctx context.Context, order wire.Drain, following *sy
 	if ctx.Err() == nil {
 		d.o.Log.Info("drained", "sessions", d.target.OpenSessions())
 	}
-	for ; ctx.Err() == nil && time.Now().Before(order.Until); tasks.Pause(ctx, draining.Interval) {
+	for ; ctx.Err() == nil && time.Now().Before(order.Until); tasks.Pause(ctx, draining.DrainInterval) {
 		d.detachBatch() // A resumable stream may reconnect to this member while its ports are open.
 	}
 }

@@ -30,7 +30,7 @@ func (d *Drainer) retirePorts(ctx context.Context) (hasClosed, hasSpared bool) {
 // no such port is left, or when ctx ends.
 func (d *Drainer) retireSparedPorts(ctx context.Context) {
 	for hasSpared := true; hasSpared && ctx.Err() == nil; {
-		tasks.Pause(ctx, draining.Interval)
+		tasks.Pause(ctx, draining.DrainInterval)
 		_, hasSpared = d.retirePorts(ctx)
 	}
 }

@@ -52,7 +52,7 @@ func (d *Drainer) closePorts(ctx context.Context, finishes bool) {
 
 // watchAvailableMembers reopens the ports while no other member takes clients, and closes them when one does again. It ends with ctx.
 func (d *Drainer) watchAvailableMembers(ctx context.Context, finishes bool) {
-	for wasLast := false; ctx.Err() == nil; tasks.Pause(ctx, draining.Interval) {
+	for wasLast := false; ctx.Err() == nil; tasks.Pause(ctx, draining.DrainInterval) {
 		ready, _ := d.target.Running().Members.AvailablePeers()
 		switch {
 		case ready == 0 && d.target.ArePortsClosed():
@@ -115,8 +115,8 @@ const peerWait = 5 * time.Second
 func (d *Drainer) sendAway(ctx context.Context, deadline time.Time, done func(context.Context) bool) {
 	ctx, cancel := context.WithDeadline(ctx, deadline)
 	defer cancel()
-	schedule := draining.NewSchedule(deadline, d.target.OpenSessions())
-	for began := time.Now(); ctx.Err() == nil && !done(ctx); tasks.Pause(ctx, draining.Interval) {
+	schedule := draining.NewDrainSchedule(deadline, d.target.OpenSessions())
+	for began := time.Now(); ctx.Err() == nil && !done(ctx); tasks.Pause(ctx, draining.DrainInterval) {
 		d.detachBatch()
 		var spared session.Filter
 		if time.Since(began) < time.Until(deadline) { // Congested clients are spared until halfway to the deadline.
@@ -141,8 +141,8 @@ const KeepAliveGrace = time.Second
 func (d *Drainer) letFinish(ctx context.Context, deadline time.Time) {
 	ctx, cancel := context.WithDeadline(ctx, deadline)
 	defer cancel()
-	schedule := draining.NewSchedule(deadline, d.target.OpenSessions())
-	for ; ctx.Err() == nil && !d.isEmpty(ctx); tasks.Pause(ctx, draining.Interval) {
+	schedule := draining.NewDrainSchedule(deadline, d.target.OpenSessions())
+	for ; ctx.Err() == nil && !d.isEmpty(ctx); tasks.Pause(ctx, draining.DrainInterval) {
 		ready, _ := d.AvailableMembers()
 		open, batch := d.target.OpenSessions(), schedule.Batch(max(ready, 1))
 		if !schedule.MustMove(open, batch) && d.target.Running().Members.IsRollingOut(d.minLinger()) {
@@ -178,7 +178,7 @@ const firstRequestWait = time.Second
 func (d *Drainer) finishRequests(ctx context.Context, deadline time.Time) {
 	ctx, cancel := context.WithDeadline(ctx, deadline)
 	defer cancel()
-	for began := time.Now(); ; tasks.Pause(ctx, draining.Interval) {
+	for began := time.Now(); ; tasks.Pause(ctx, draining.DrainInterval) {
 		d.dismissBatch(math.MaxInt/2, false, nil) // A request may have been upgraded to a WebSocket meanwhile.
 		d.detachBatch()
 		open := d.target.OpenSessions()
@@ -196,8 +196,8 @@ func (d *Drainer) finishRequests(ctx context.Context, deadline time.Time) {
 func (d *Drainer) moveAway(ctx context.Context, move func([]*session.Worker, int)) {
 	for d.target.OpenSessions() > 0 && ctx.Err() == nil {
 		ready, _ := d.AvailableMembers()
-		move(d.target.Workers(), draining.Batch*ready)
-		tasks.Pause(ctx, draining.Interval)
+		move(d.target.Workers(), draining.DrainBatch*ready)
+		tasks.Pause(ctx, draining.DrainInterval)
 	}
 }
 
@@ -216,7 +216,7 @@ func (d *Drainer) dismissBatch(n int, move bool, spared session.Filter) {
 // through another member.
 func (d *Drainer) detachBatch() {
 	ready, _ := d.AvailableMembers()
-	session.DetachSome(d.target.Workers(), draining.Batch*ready, wsproto.CodeGoingAway)
+	session.DetachSome(d.target.Workers(), draining.DrainBatch*ready, wsproto.CodeGoingAway)
 }
 
 // AvailableMembers returns how many other members can take clients now, and how many are up but cannot yet. Other gateways that

@@ -15,7 +15,7 @@ import (
 // proxied upgrade, or another member. On top of package splice, a bridge counts traffic, can close a WebSocket with a
 // close code, and exchanges [Signals] with the client.
 type bridge struct {
-	client, server splice.End
+	client, server splice.SpliceEnd
 	frames         passthrough // frames tracks the WebSocket frames that go from the server to the client.
 	conn           session.Transport
 	entry          *session.Entry
@@ -35,15 +35,15 @@ const halfCloseLinger = 5 * time.Second
 // session's record, and framed says that the protocol lets a peer detect truncated data.
 func (b *bridge) join(e *session.Entry, client, server session.Transport, framed bool) {
 	b.conn, b.entry = client, e
-	b.client = splice.End{Framed: framed, Linger: halfCloseLinger}
-	b.server = splice.End{Framed: framed, Linger: halfCloseLinger}
+	b.client = splice.SpliceEnd{Framed: framed, Linger: halfCloseLinger}
+	b.server = splice.SpliceEnd{Framed: framed, Linger: halfCloseLinger}
 	if client != nil {
 		b.client.Conn = bridgedClient{transport.Filter{Transport: client}, &b.frames}
 	}
 	if server != nil {
 		b.server.Conn = server
 	}
-	splice.Join(&b.client, &b.server)
+	splice.Splice(&b.client, &b.server)
 }
 
 func (b *bridge) fromClient(p []byte) {
@@ -207,7 +207,7 @@ func (c bridgedClient) CloseWrite() bool { return c.Transport.CloseWrite() }
 // A bridgedServer handles the events of a backend connection after an upgrade. It also records how the backend ends
 // its WebSockets, which balancers use as a health signal; see package outcomes.
 type bridgedServer struct {
-	*splice.End
+	*splice.SpliceEnd
 	v *requestContext
 }
 
@@ -222,13 +222,13 @@ func (s bridgedServer) Data(p []byte) {
 // EOF records that the backend has sent a FIN, and forwards the half-close to the client.
 func (s bridgedServer) EOF() {
 	s.noteEnd(nil)
-	s.End.EOF()
+	s.SpliceEnd.EOF()
 }
 
 // Closed records that the backend's connection has ended with err, and ends the client's too.
 func (s bridgedServer) Closed(err error) {
 	s.noteEnd(err)
-	s.End.Closed(err)
+	s.SpliceEnd.Closed(err)
 }
 
 func (s bridgedServer) noteEnd(err error) {

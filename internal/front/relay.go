@@ -56,15 +56,15 @@ type relay struct {
 
 // A relayEnd handles the events of one of the two connections of a relay.
 type relayEnd struct {
-	r           *relay
-	t           session.Transport // t is nil once the connection has closed.
-	*splice.End                   // The embedded end of the bridge has no connection until the relay is open.
+	r                 *relay
+	t                 session.Transport // t is nil once the connection has closed.
+	*splice.SpliceEnd                   // The embedded end of the bridge has no connection until the relay is open.
 }
 
 func (w *Worker) newRelay() *relay {
 	y := &relay{w: w}
-	y.clientEnd, y.serverEnd = relayEnd{r: y, End: &y.client}, relayEnd{r: y, End: &y.server}
-	splice.Join(&y.client, &y.server)
+	y.clientEnd, y.serverEnd = relayEnd{r: y, SpliceEnd: &y.client}, relayEnd{r: y, SpliceEnd: &y.server}
+	splice.Splice(&y.client, &y.server)
 	return y
 }
 
@@ -92,7 +92,7 @@ func (e *relayEnd) EOF() {
 	e.noteEnd(nil)
 	if y := e.r; y.open && !y.discardsInput {
 		y.Ends(e.cause())
-		e.End.EOF()
+		e.SpliceEnd.EOF()
 		return
 	}
 	e.t.Close()
@@ -127,7 +127,7 @@ func (e *relayEnd) Timeout() {
 	case e == &y.clientEnd:
 		y.clientTimeout()
 	default:
-		e.End.Timeout()
+		e.SpliceEnd.Timeout()
 	}
 }
 
@@ -233,7 +233,7 @@ func (e *relayEnd) Closed(err error) {
 	y.Ends(session.ByServer)
 	switch {
 	case y.open:
-		e.End.Closed(err)
+		e.SpliceEnd.Closed(err)
 	case y.serverEnd.t != nil:
 		y.serverEnd.t.Close()
 	}

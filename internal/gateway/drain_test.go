@@ -53,7 +53,7 @@ func TestDrainAtOnce(t *testing.T) {
 			at := freeport.At(t, ip)
 			g, log := started(t, c.settings+echoAt("echo", "ws://"+at+"/echo", ""))
 			var sockets []*client.Conn
-			for range draining.Batch + 5 {
+			for range draining.DrainBatch + 5 {
 				sockets = append(sockets, mustEcho(t, ip, "ws://"+at+"/echo"))
 			}
 			codes := closeCodes(t, sockets)

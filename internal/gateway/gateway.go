@@ -243,7 +243,7 @@ func (g builder) require(r missing.Resource) error {
 // readSnapshot reads what the previous process has left, if there was one, and restores what the build depends on.
 func (g builder) readSnapshot() (err error) {
 	if g.opts.Snapshot != nil {
-		if g.before, err = snapshot.Read(g.opts.Snapshot, g.opts.Version, &g.panics); err != nil {
+		if g.before, err = snapshot.ReadSnapshot(g.opts.Snapshot, g.opts.Version, &g.panics); err != nil {
 			return err
 		}
 		g.opts.Snapshot = nil
@@ -266,7 +266,7 @@ func (g builder) buildComponents() (err error) {
 	g.logins.Lifetime, g.logins.Scope, g.logins.Panics = g.lifetime.Ctx, g.scope, &g.panics
 	g.logins.Redials, g.logins.MaxAge = g.cfg.Gateway.BackendRedials, g.cfg.Gateway.BackendMaxAge
 	if c := g.cfg.Cluster; c != nil && c.SharedLogins {
-		g.logins.Clients = registry.LookupFunc(g.scope, nil, func() *logincache.Clients { return logincache.New(g.log, c.Keys) })
+		g.logins.Clients = registry.LookupFunc(g.scope, nil, func() *logincache.Cache { return logincache.NewCache(g.log, c.Keys) })
 	}
 	var running *cluster.Cluster
 	if !g.isFirst() {
@@ -312,7 +312,7 @@ func (g builder) buildComponents() (err error) {
 	g.services = newServices(g.Gateway)
 	g.members.Offer = g.services.offer
 	g.refusals.Closed = g.services.closedTo
-	g.bulletin = bulletin.New(g.cfg, g.report, g.members.ID)
+	g.bulletin = bulletin.NewBulletin(g.cfg, g.report, g.members.ID)
 	g.balancers, err = balancers.New(balancers.Options{
 		Config: g.cfg, Log: g.log, Member: g.members.ID, Table: g.members.Table, Dial: g.dial, Logins: g.logins, Vouchers: vouchers,
 		Refusals: g.refusals, RouteOf: g.services.routeOf, Full: g.full, OverLimit: g.listeners.Full,

@@ -48,7 +48,7 @@ func TestHandOverFails(t *testing.T) {
 		echoes(t, proxied, said)
 		why := errors.New("no such program")
 		if err := g.Upgrade(t.Context(), 1, &dryrun.Plan{Reads: byte(1 + i)}, func(state []byte, files []int) error {
-			s, err := snapshot.Read(state, "next", &g.panics)
+			s, err := snapshot.ReadSnapshot(state, "next", &g.panics)
 			if err != nil {
 				return err
 			}

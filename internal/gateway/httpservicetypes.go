@@ -247,7 +247,7 @@ func (g builder) secrets() *directory.Secrets {
 		return g.services.secrets
 	}
 	// The first generation is the current one, and so has no previous secrets.
-	secrets := directory.NewSecrets(secretfiles.Of(g.cfg), g.current.Load().services.secrets)
+	secrets := directory.NewSecrets(secretfiles.SecretFilesOf(g.cfg), g.current.Load().services.secrets)
 	g.services.secrets = secrets
 	// Requests scan them too. This scan lets a key be recognized that is replaced before the first request.
 	_ = g.require(missing.Resource{

@@ -16,7 +16,7 @@ import (
 
 func TestDrainReachesEachOfManyLoops(t *testing.T) { // not parallel: it needs the CPUs
 	testkit.Slow(t)
-	const ip, clients = "127.0.0.1", 2 * draining.Batch
+	const ip, clients = "127.0.0.1", 2 * draining.DrainBatch
 	for _, loops := range []int{64, 128} {
 		at := freeport.At(t, ip)
 		settings := fmt.Sprintf("<kz:gateway><kz:loops>%d</kz:loops><kz:drain.timeout>20s</kz:drain.timeout></kz:gateway>", loops)

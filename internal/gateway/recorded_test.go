@@ -22,7 +22,7 @@ import (
 // What processes of earlier releases leave is read as they meant it.
 func TestRecorded(t *testing.T) {
 	recorded.Test(t, recorded.Format{Name: "state", Write: func() []byte { return fullState(t) }, Read: func(b []byte) (any, error) {
-		s, err := snapshot.Read(b, "later", new(panics.Catcher))
+		s, err := snapshot.ReadSnapshot(b, "later", new(panics.Catcher))
 		if err != nil {
 			return nil, err
 		}

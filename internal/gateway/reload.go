@@ -184,8 +184,8 @@ func (g builder) buildMigration() {
 		claims, _ := s.run.(session.ClaimHolder)
 		list = append(list, &catalog.Service{Config: s.conf, Routes: s.routes, Handler: s.ws, Claims: claims, Pool: s.pool()})
 	}
-	g.services.catalog = catalog.New(list, g.services)
-	g.migration = migration.New(migration.Options{
+	g.services.catalog = catalog.NewCatalog(list, g.services)
+	g.migration = migration.NewMigration(migration.MigrationOptions{
 		Config: g.cfg, Log: g.log, Services: g.services.catalog, Listeners: g.listeners, Traffic: g.traffic, Latest: g.shared.latestMigration,
 	})
 }

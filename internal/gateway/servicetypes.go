@@ -66,14 +66,14 @@ func sameHandler(site httpsite.Handler) func(*conf.Accept) (httpsite.Handler, er
 func makeRedirect(_ *Gateway, s *service) error {
 	p := s.conf.Redirect
 	s.newHandler = func(a *conf.Accept) (httpsite.Handler, error) {
-		return httpredirect.New(httpredirect.Options{Location: p.Location, Status: p.Status, CacheControl: p.CacheControl, KeepPath: p.KeepPath, Accept: a.URI.Path, Host: a.URI.Host})
+		return httpredirect.NewRedirect(httpredirect.RedirectOptions{Location: p.Location, Status: p.Status, CacheControl: p.CacheControl, KeepPath: p.KeepPath, Accept: a.URI.Path, Host: a.URI.Host})
 	}
 	return nil
 }
 
 func makeFixedResponse(_ *Gateway, s *service) error {
 	p := s.conf.FixedResponse
-	s.newHandler = sameHandler(httpresponse.New(p.Status, p.Content.Type, p.Content.Body))
+	s.newHandler = sameHandler(httpresponse.NewResponse(p.Status, p.Content.Type, p.Content.Body))
 	return nil
 }
 

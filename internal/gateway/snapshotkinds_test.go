@@ -322,7 +322,7 @@ func (g *generator) life(inner any) any {
 	k := all[slices.IndexFunc(all, func(k any) bool { return fmt.Sprintf("%T", k) == "*login.keptLife" })]
 	v := reflect.ValueOf(k).Elem()
 	g.fill(v)
-	v.FieldByName("Ticket").SetBytes(random[logincache.Login](g.sample).Append(nil))
+	v.FieldByName("Ticket").SetBytes(random[logincache.CachedLogin](g.sample).Append(nil))
 	v.FieldByName("Inner").Set(reflect.ValueOf(inner))
 	return k
 }

@@ -120,7 +120,7 @@ func awaitPrivilege(g *Gateway) {
 	check := func() error {
 		blocked := accept.Upgrade{Listeners: current.Load().listeners}.Privileged()
 		i := slices.IndexFunc(blocked, accept.Blocked.IsDenied)
-		if i < 0 || filecaps.Has(program) {
+		if i < 0 || filecaps.HasCapabilities(program) {
 			return nil
 		}
 		return fmt.Errorf("port %d is open, but the next start could not open it", blocked[i].Port)

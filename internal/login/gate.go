@@ -23,7 +23,7 @@ type loginLimiter struct {
 	mu         sync.Mutex
 	free       int
 	timedOutAt time.Time // when a login last timed out while waiting for a slot
-	waiters    overload.Queue[chan *pacing.Handshake]
+	waiters    overload.WaitQueue[chan *pacing.Handshake]
 }
 
 func newLoginLimiter(n int) *loginLimiter { return &loginLimiter{free: n} }

@@ -24,8 +24,8 @@ import (
 // A guard admits the users of a service's realm. It is immutable.
 type guard struct {
 	realm   *realm
-	clients *logincache.Clients // of all members; nil if none is known
-	service string              // by name
+	clients *logincache.Cache // of all members; nil if none is known
+	service string            // by name
 	chain   func(front.Client) []*x509.Certificate
 	Timeout time.Duration // session-timeout; 0: none
 	roles   []string

@@ -36,7 +36,7 @@ type Logins struct {
 	stores *trust.Stores
 	chain  func(front.Client) []*x509.Certificate // the certificate that a client has shown, see CertificateOn
 
-	Clients   *logincache.Clients // of all members; nil if none is known
+	Clients   *logincache.Cache // of all members; nil if none is known
 	Scope     *registry.Scope
 	Panics    *panics.Catcher
 	Operators access.Users    // nil: none has a password

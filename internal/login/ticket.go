@@ -17,7 +17,7 @@ import (
 // A ticket is a login that an authentication server has accepted. The other members cache it for as long as its session
 // lasts. It is the Ticket of a [front.Login].
 type ticket struct {
-	logincache.Login
+	logincache.CachedLogin
 	recheck func(done func(auth.Status)) // checks the login with the server; nil unless it came from the cache
 }
 
@@ -42,7 +42,7 @@ func (g *guard) withTicket(l front.Login, client auth.Client, authorization []by
 	if g.Timeout > 0 && (ends.IsZero() || time.Until(ends) > g.Timeout) {
 		ends = time.Now().Add(g.Timeout)
 	}
-	l.Ticket = &ticket{Login: logincache.Login{Key: g.clients.KeyOf(g.credentials(client, authorization)...), User: l.Principal, Roles: l.Roles, Ends: ends}}
+	l.Ticket = &ticket{CachedLogin: logincache.CachedLogin{Key: g.clients.KeyOf(g.credentials(client, authorization)...), User: l.Principal, Roles: l.Roles, Ends: ends}}
 	return l
 }
 
@@ -61,9 +61,9 @@ func (g *guard) cachedLogin(client auth.Client, authorization []byte) (l front.L
 }
 
 // hold publishes a login to the other members until the session of r ends.
-func (r *timedReceiver) hold(ch session.Channel, t *ticket, clients *logincache.Clients) {
+func (r *timedReceiver) hold(ch session.Channel, t *ticket, clients *logincache.Cache) {
 	r.ticket, r.clients = t, clients
-	clients.Enter(&t.Login)
+	clients.Enter(&t.CachedLogin)
 	if t.recheck != nil {
 		r.scheduleRecheck(ch)
 	}

@@ -44,7 +44,7 @@ func (p *people) RoundTrip(r *http.Request) (*http.Response, error) {
 type desk struct {
 	id      string
 	other   *desk
-	clients *logincache.Clients
+	clients *logincache.Cache
 	guard   *guard
 	service session.Service
 	loop    *looptest.Loop[session.Transport]
@@ -52,7 +52,7 @@ type desk struct {
 }
 
 func newDesk(t *testing.T, id string, p *people, timeout time.Duration) *desk {
-	d := &desk{id: id, clients: logincache.New(slog.New(slog.DiscardHandler), [][]byte{[]byte("0123456789abcdef")}), loop: &looptest.Loop[session.Transport]{Time: time.Now(), Posted: make(chan func(), 8)}}
+	d := &desk{id: id, clients: logincache.NewCache(slog.New(slog.DiscardHandler), [][]byte{[]byte("0123456789abcdef")}), loop: &looptest.Loop[session.Transport]{Time: time.Now(), Posted: make(chan func(), 8)}}
 	r := &realm{
 		loginCounts: new(loginCounts),
 		Realm:       auth.Realm{Modules: []auth.Module{{Login: &auth.Remote{URL: "http://people/", Client: &http.Client{Transport: p}}}}}, identity: "people", ctx: t.Context(), atOnce: auth.AtOnce(t.Context()),

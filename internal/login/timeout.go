@@ -17,7 +17,7 @@ type timedService struct {
 	sessionTimeout time.Duration // the realm's session-timeout; 0 for no limit
 	open           bool          // the service needs no login, though sessions from before a reload may have one
 
-	clients *logincache.Clients // the cluster's login cache, or nil
+	clients *logincache.Cache // the cluster's login cache, or nil
 }
 
 // WithTimeout wraps s, the service configured by c, so that its sessions end when their logins do. It returns nil if s
@@ -49,8 +49,8 @@ func (s *timedService) Continue(ch session.Channel, saved any, p session.Passage
 	var t *ticket
 	if k, timed := saved.(*keptLife); timed {
 		saved = k.Inner
-		if l, err := logincache.ReadLogin(k.Ticket); err == nil && k.Ticket != nil && s.clients != nil {
-			t = &ticket{Login: *l}
+		if l, err := logincache.ReadCachedLogin(k.Ticket); err == nil && k.Ticket != nil && s.clients != nil {
+			t = &ticket{CachedLogin: *l}
 		}
 		if k.Login > 0 {
 			expires = time.Now().Add(k.Login)
@@ -106,7 +106,7 @@ type timedReceiver struct {
 	stop    func()
 
 	ticket  *ticket // nil unless the login is shared with other members
-	clients *logincache.Clients
+	clients *logincache.Cache
 
 	rechecking bool // the login server is being asked about the ticket
 }
@@ -116,7 +116,7 @@ func init() { columns.Register("life", new(keptLife)) }
 // A keptLife is the snapshot of a timedReceiver for a binary upgrade.
 type keptLife struct {
 	Login  time.Duration // the time until the login expires; 0 for never
-	Ticket []byte        // an encoded [logincache.Login], or nil
+	Ticket []byte        // an encoded [logincache.CachedLogin], or nil
 	Inner  any
 }
 

@@ -21,7 +21,7 @@ type Advert struct {
 	send    func(advert []byte)                                     // to the others
 	Offer   func(balance.State, map[[2]string]bool) *balance.Advert // what the services offer in a state, but for off
 
-	Probes draining.Probes // by which load balancers ask for the state
+	Probes draining.ReadinessProbes // by which load balancers ask for the state
 
 	Full    atomic.Bool // there is no room for another client
 	mu      sync.Mutex

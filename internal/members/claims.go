@@ -256,13 +256,13 @@ func (c *claims) named() (n int) {
 // settle follows links and name servers until the generation ends: where a member
 // is and what a name leads to is known only after a while, and names may change.
 func (m *Members) settle() {
-	tick := coalesce.After(claimsEvery)
+	tick := coalesce.AfterAligned(claimsEvery)
 	for {
 		select {
 		case <-m.Tasks.Ctx.Done():
 			return
 		case <-tick:
-			tick = coalesce.After(claimsEvery)
+			tick = coalesce.AfterAligned(claimsEvery)
 			m.mu.Lock()
 			m.judgeAgain()
 			m.mu.Unlock()

@@ -139,7 +139,7 @@ func (k *portWatcher) nextCheck() <-chan time.Time {
 			return time.After(k.normalPeriod() / checksPerPeriod)
 		}
 	}
-	return coalesce.After(idleCheckPeriod)
+	return coalesce.AfterAligned(idleCheckPeriod)
 }
 
 // needsProbes reports whether the member needs probing: clients were recently sent to it, or its health is in doubt.

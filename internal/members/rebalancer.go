@@ -23,7 +23,7 @@ type rebalancer struct {
 	released atomic.Int64 // released clients that have not yet been reported to the pacer
 
 	mu    sync.Mutex // two generations overlap during a reload
-	pacer rebalance.Pacer
+	pacer rebalance.RebalancePacer
 }
 
 // start starts the rebalancer's goroutine if m's configuration enables it and it is not already running.
@@ -41,9 +41,9 @@ func (r *rebalancer) start(m *Members, workers []*session.Worker) {
 
 func (s *State) rebalance(ctx context.Context, log *slog.Logger, workers []*session.Worker) {
 	// After an upgrade, the other members must see this one as newly joined, as its new planner does.
-	tasks.Pause(ctx, 3*rebalance.Tick)
-	planner := rebalance.Planner{Self: s.ID, Report: func(e rebalance.Event) { log.Info(string(e)) }}
-	for ; ctx.Err() == nil; tasks.Pause(ctx, rebalance.Tick) {
+	tasks.Pause(ctx, 3*rebalance.RebalanceTick)
+	planner := rebalance.RebalancePlanner{Self: s.ID, Report: func(e rebalance.RebalanceEvent) { log.Info(string(e)) }}
+	for ; ctx.Err() == nil; tasks.Pause(ctx, rebalance.RebalanceTick) {
 		s.mu.Lock()
 		m, c := s.active, s.active.Config
 		s.mu.Unlock()
@@ -68,7 +68,7 @@ func (s *State) rebalance(ctx context.Context, log *slog.Logger, workers []*sess
 // allowForVerdicts adjusts the list of members so that rebalancing moves no clients to an avoided member. An avoided
 // member that has lost most of its clients is removed, so that its readmission counts as a join. Any other is marked as
 // full, because a verdict alone must not cause clients to be closed.
-func allowForVerdicts(all []rebalance.Member, isAvoided func(id string) bool) (list []rebalance.Member) {
+func allowForVerdicts(all []rebalance.MemberLoad, isAvoided func(id string) bool) (list []rebalance.MemberLoad) {
 	total := 0
 	for _, m := range all {
 		total += m.Clients
@@ -111,9 +111,9 @@ func (r *rebalancer) releaseFollowers(m *Members, workers []*session.Worker) {
 
 // pace returns how many clients that follow redirects may be released now.
 func (r *rebalancer) pace(m *Members, surplus int) int {
-	var list []rebalance.Member
+	var list []rebalance.MemberLoad
 	for _, p := range m.Table.Peers() {
-		list = append(list, rebalance.Member{ID: p.Member, Clients: p.Conns, IsUnproven: p.IsUnproven, IsFailing: p.IsFailing})
+		list = append(list, rebalance.MemberLoad{ID: p.Member, Clients: p.Conns, IsUnproven: p.IsUnproven, IsFailing: p.IsFailing})
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -37,11 +37,11 @@ func parseShare(b []byte) (_ *Share, rest []byte) {
 }
 
 // exchangeShares stores own for this member's next load samples, and returns the arguments for
-// [rebalance.Planner.Step].
-func (s *State) exchangeShares(own Share) (list []rebalance.Member, isSteady bool) {
+// [rebalance.RebalancePlanner.Step].
+func (s *State) exchangeShares(own Share) (list []rebalance.MemberLoad, isSteady bool) {
 	state, _, isFull, _ := s.Own.Snapshot()
 	if isSteady = state == balance.Up && own.Weight > 0; isSteady {
-		list = append(list, rebalance.Member{ID: s.ID, Clients: own.WebSockets, Weight: own.Weight, IsFull: isFull})
+		list = append(list, rebalance.MemberLoad{ID: s.ID, Clients: own.WebSockets, Weight: own.Weight, IsFull: isFull})
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -55,7 +55,7 @@ func (s *State) exchangeShares(own Share) (list []rebalance.Member, isSteady boo
 			isSteady = isSteady && o.share.WebSockets == 0
 		case o.share.Weight > 0:
 			isSteady = isSteady && !o.unlinked // an unlinked member stays listed, or reconnecting would count as a join
-			list = append(list, rebalance.Member{ID: id, Clients: o.share.WebSockets, Weight: o.share.Weight, IsFull: o.state == balance.Full})
+			list = append(list, rebalance.MemberLoad{ID: id, Clients: o.share.WebSockets, Weight: o.share.Weight, IsFull: o.state == balance.Full})
 		}
 	}
 	return list, isSteady

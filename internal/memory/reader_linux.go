@@ -18,7 +18,7 @@ type reader struct {
 // read returns the start of a file, valid until the next call. A file that is missing or hidden is
 // empty: which files exist depends on the kernel's version and options.
 func (r *reader) read(path string) ([]byte, error) {
-	text, err := pseudofile.Read(path, r.buf[:])
+	text, err := pseudofile.ReadPseudo(path, r.buf[:])
 	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, fs.ErrPermission) {
 		return nil, nil
 	}

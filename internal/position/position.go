@@ -37,16 +37,16 @@ const (
 	windowMask = ^uint64(1<<24 - 1)
 )
 
-// Options must be the same for all receivers.
-type Options struct {
+// CursorOptions must be the same for all receivers.
+type CursorOptions struct {
 	Skew time.Duration // maximum delay between two receivers of one message, including clock skew
 	// Ignore matches the parts of a message that differ between receivers, and may be nil. A message that it matches
 	// entirely is skipped.
 	Ignore *regexp.Regexp
 }
 
-// An ID identifies a message.
-type ID struct {
+// A Cursor identifies a message.
+type Cursor struct {
 	Window uint64 // hash of the window that ends at the anchor
 	At     int64  // when the issuer received the anchor, in Unix ms
 	Before uint32 // messages up to the anchor that Check covers
@@ -67,7 +67,7 @@ type entry struct {
 
 // A Track indexes the messages that one receiver has seen. It is not safe for concurrent use.
 type Track struct {
-	o       Options
+	o       CursorOptions
 	skew    int64
 	entries []entry
 	dropped uint64 // entries dropped before entries[0]
@@ -87,8 +87,8 @@ type Track struct {
 	rotated  int64
 }
 
-// New returns a Track whose first message has the sequence number first. All times in this package are in Unix ms.
-func New(o Options, first uint64, now int64) *Track {
+// NewTrack returns a Track whose first message has the sequence number first. All times in this package are in Unix ms.
+func NewTrack(o CursorOptions, first uint64, now int64) *Track {
 	t := &Track{o: o, skew: o.Skew.Milliseconds(), messages: first, began: now, last: now, rotated: now}
 	t.seen[0].reset(0)
 	t.seen[1].reset(0)
@@ -191,7 +191,7 @@ func (t *Track) span(i uint64, n uint32) (h uint64, ok bool) {
 }
 
 // ID returns the id of a message, or of the previous one if it was skipped. ok is false if it has no id.
-func (t *Track) ID(number uint64) (id ID, ok bool) {
+func (t *Track) ID(number uint64) (id Cursor, ok bool) {
 	i := t.upTo(number)
 	if i <= t.dropped {
 		return id, false
@@ -201,7 +201,7 @@ func (t *Track) ID(number uint64) (id ID, ok bool) {
 		return id, false
 	}
 	p := t.at(a - 1)
-	id = ID{Window: p.window, At: p.at, Before: p.before, Since: uint32(i - a)}
+	id = Cursor{Window: p.window, At: p.at, Before: p.before, Since: uint32(i - a)}
 	id.Check, ok = t.span(i, id.Before+id.Since)
 	return id, ok
 }
@@ -217,18 +217,18 @@ func power(n uint64) uint64 {
 	return p
 }
 
-// A Verdict is the result of Find.
-type Verdict uint8
+// A CursorVerdict is the result of Find.
+type CursorVerdict uint8
 
 // The results of [Track.Find].
 const (
-	Gap     Verdict = iota // the receiver missed the message, has dropped it, or received a different feed
-	Found                  // the message was found
-	Waiting                // the message may still arrive
+	Gap     CursorVerdict = iota // the receiver missed the message, has dropped it, or received a different feed
+	Found                        // the message was found
+	Waiting                      // the message may still arrive
 )
 
 // Find returns the sequence number of the message whose id another receiver issued.
-func (t *Track) Find(id ID, now int64) (number uint64, v Verdict) {
+func (t *Track) Find(id Cursor, now int64) (number uint64, v CursorVerdict) {
 	byWindow := id.Before != afterSilence
 	if t.began > id.At-t.skew || byWindow && (t.full == 0 || t.full > id.At-t.skew) || t.dropped > 0 && t.entries[0].at > id.At-t.skew {
 		return 0, Gap

@@ -40,8 +40,8 @@ func TestNeverAGuess(t *testing.T) {
 	found, gaps := 0, 0
 	for seed := range *streams {
 		r := rand.New(rand.NewPCG(seed, 9))
-		f, o := random(r), Options{Skew: 500 * time.Millisecond}
-		giver, other := New(o, 0, 0), New(o, 0, 0)
+		f, o := random(r), CursorOptions{Skew: 500 * time.Millisecond}
+		giver, other := NewTrack(o, 0, 0), NewTrack(o, 0, 0)
 		lag := r.Int64N(998) - 499
 		keep := uint64(50 + r.IntN(1500)) // often the other one has forgotten
 		next := 0                         // of what the other one gets
@@ -88,8 +88,8 @@ func TestNeverAGuess(t *testing.T) {
 func TestOtherFeeds(t *testing.T) {
 	for seed := range uint64(300) {
 		r := rand.New(rand.NewPCG(seed, 3))
-		f, o := random(r), Options{Skew: 500 * time.Millisecond}
-		giver, other := New(o, 0, 0), New(o, 0, 0)
+		f, o := random(r), CursorOptions{Skew: 500 * time.Millisecond}
+		giver, other := NewTrack(o, 0, 0), NewTrack(o, 0, 0)
 		missing := 1300 + r.IntN(100) // which the other one has not heard
 		for i := range f.say {
 			giver.Add(f.say[i:i+1], f.at[i])
@@ -110,8 +110,8 @@ func TestOtherFeeds(t *testing.T) {
 
 // Parts that differ by connection do not count, nor do messages that have nothing else.
 func TestIgnored(t *testing.T) {
-	o := Options{Skew: time.Second, Ignore: regexp.MustCompile(`"ts":\d+|^HEARTBEAT$`)}
-	a, b := New(o, 0, 0), New(o, 0, 0)
+	o := CursorOptions{Skew: time.Second, Ignore: regexp.MustCompile(`"ts":\d+|^HEARTBEAT$`)}
+	a, b := NewTrack(o, 0, 0), NewTrack(o, 0, 0)
 	now, inB := int64(0), uint64(0)
 	for i := range 1000 {
 		now += 10
@@ -131,22 +131,22 @@ func TestIgnored(t *testing.T) {
 
 func FuzzParse(f *testing.F) {
 	f.Add([]byte("AAAAAAAAAAAAAAAAAAAAAAAAAA"))
-	f.Add((&ID{0xabcdef1234 << 24, 1798000000000, 1 << 20, 12345, 1<<64 - 1}).Append(nil))
+	f.Add((&Cursor{0xabcdef1234 << 24, 1798000000000, 1 << 20, 12345, 1<<64 - 1}).Append(nil))
 	f.Add([]byte("-"))
 	f.Fuzz(func(t *testing.T, text []byte) {
 		const now = 1798000000000
-		id, ok := Parse(text, now)
+		id, ok := ParseCursor(text, now)
 		if !ok {
 			return
 		}
-		if again, ok := Parse(id.Append(nil), now); !ok || again != id {
+		if again, ok := ParseCursor(id.Append(nil), now); !ok || again != id {
 			t.Errorf("%q: %+v, and again %+v, %v", text, id, again, ok)
 		}
 	})
 }
 
 func BenchmarkAdd(b *testing.B) {
-	t, now := New(Options{Skew: time.Second}, 0, 0), int64(0)
+	t, now := NewTrack(CursorOptions{Skew: time.Second}, 0, 0), int64(0)
 	message := make([]byte, 125)
 	b.ReportAllocs()
 	for b.Loop() {

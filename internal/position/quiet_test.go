@@ -10,13 +10,13 @@ import (
 // Another member resolves it to the same message if it has listened long enough, and to no other if it has not.
 func TestQuietFeedsHaveIDs(t *testing.T) {
 	const skew = 1000
-	o := Options{Skew: skew * time.Millisecond}
+	o := CursorOptions{Skew: skew * time.Millisecond}
 	for seed := range uint64(500) {
 		r := rand.New(rand.NewPCG(seed, 5))
 		lag, kinds, joins := r.Int64N(2*skew-1)-skew+1, 1+r.IntN(3), r.Int64N(20*skew)*int64(seed%2)
-		issuer, resolver := New(o, 0, 0), New(o, 0, joins)
+		issuer, resolver := NewTrack(o, 0, 0), NewTrack(o, 0, joins)
 		now, missed := int64(0), uint64(0)
-		var ids []ID
+		var ids []Cursor
 		for i := range uint64(30) {
 			if i == 0 || r.IntN(3) == 0 {
 				now += 2*skew + 1

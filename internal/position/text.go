@@ -6,7 +6,7 @@ import (
 )
 
 // Append appends the text form of id, as used in event streams: 26 characters or a few more.
-func (id *ID) Append(dst []byte) []byte {
+func (id *Cursor) Append(dst []byte) []byte {
 	var b [48]byte
 	s := append(b[:0], byte(id.Window>>56), byte(id.Window>>48), byte(id.Window>>40), byte(id.Window>>32), byte(id.Window>>24),
 		byte(id.At>>32), byte(id.At>>24), byte(id.At>>16), byte(id.At>>8), byte(id.At))
@@ -18,8 +18,8 @@ func (id *ID) Append(dst []byte) []byte {
 	return base64.RawURLEncoding.AppendEncode(dst, s)
 }
 
-// Parse is the inverse of Append. The text holds 40 bits of the time, 34 years; now supplies the higher bits.
-func Parse(text []byte, now int64) (id ID, ok bool) {
+// ParseCursor is the inverse of Append. The text holds 40 bits of the time, 34 years; now supplies the higher bits.
+func ParseCursor(text []byte, now int64) (id Cursor, ok bool) {
 	var buf [48]byte
 	if len(text) > 40 {
 		return id, false
@@ -45,7 +45,7 @@ func Parse(text []byte, now int64) (id ID, ok bool) {
 		}
 		v, n := binary.Uvarint(b)
 		if n <= 0 || v >= 1<<31 {
-			return ID{}, false
+			return Cursor{}, false
 		}
 		*field, b = uint32(v), b[n:]
 	}

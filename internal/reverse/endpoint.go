@@ -71,7 +71,7 @@ const (
 
 // retryDelay returns the backoff after n consecutive failures.
 func retryDelay(n int, limit time.Duration) time.Duration {
-	return backoff.Exponential(minBackoff, limit, n-1)
+	return backoff.Backoff(minBackoff, limit, n-1)
 }
 
 func (e *endpointState) recordFailure() { e.failures, e.lastDial = e.failures+1, time.Now() }

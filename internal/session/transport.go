@@ -31,9 +31,9 @@ type (
 	// A Handler receives the events of a [Transport].
 	Handler = transport.Handler
 	// A DialInfo says where a server is and how to reach it.
-	DialInfo = dialinfo.Info
+	DialInfo = dialinfo.DialInfo
 	// A Path is the part of a [DialInfo] that all connections to one server share.
-	Path = dialinfo.Path
+	Path = dialinfo.DialPath
 )
 
 // A Loop is the event loop on which a [Worker] runs.

@@ -17,7 +17,7 @@ const watchInterval = 250 * time.Millisecond
 // watch is the goroutine of an outer gateway. It republishes the member's advert when a name gains or loses its tunnels,
 // and keeps inner gateways informed of the other members.
 func (t *Tunnels) watch() {
-	tick := coalesce.After(watchInterval)
+	tick := coalesce.AfterAligned(watchInterval)
 	var advertised []bool
 	for {
 		changed := false // a change that was undone counts too: it may have been published meanwhile
@@ -27,7 +27,7 @@ func (t *Tunnels) watch() {
 		case <-t.changed:
 			changed = true
 		case <-tick:
-			tick = coalesce.After(watchInterval)
+			tick = coalesce.AfterAligned(watchInterval)
 			others := t.Members.Table.Meetings()
 			delete(others, t.Members.ID)
 			for _, o := range t.outers {

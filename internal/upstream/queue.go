@@ -117,7 +117,7 @@ func (q *waitQueue) attemptEnded(o outcome) {
 	q.mu.Lock()
 	q.connecting--
 	if o == abandoned {
-		q.patience.GiveUp(overload.MaxDelay)
+		q.patience.GiveUp(overload.MaxQueueDelay)
 	}
 	switch {
 	case o == failed || q.length.Load() == 0:

@@ -179,7 +179,7 @@ func (p *Pool) backoffAfter(failures int) time.Duration {
 	if p.o.ProbeInterval > 0 {
 		limit = min(limit, p.o.ProbeInterval)
 	}
-	return backoff.Exponential(minBackoff, limit, failures)
+	return backoff.Backoff(minBackoff, limit, failures)
 }
 
 // shortenIntervals applies a probe interval that a reload has reduced to the probes that are already scheduled.

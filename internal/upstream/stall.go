@@ -24,7 +24,7 @@ type stall struct {
 
 // noteClientTimeout records that a client has disconnected while queued for a stalled backend. since is when it began to wait.
 func (s *stall) noteClientTimeout(since time.Time) {
-	if waited := time.Since(since); waited >= overload.MaxDelay && since.After(s.began) {
+	if waited := time.Since(since); waited >= overload.MaxQueueDelay && since.After(s.began) {
 		s.clientTimeouts, s.waited, s.lastClientTimeout = s.clientTimeouts+1, s.waited+waited, time.Now()
 	}
 }
@@ -171,7 +171,7 @@ func (a Admission) ClientClosed() (hasGivenUp bool) {
 	if w != nil {
 		since = w.since
 	}
-	if since.IsZero() || time.Since(since) < overload.MaxDelay {
+	if since.IsZero() || time.Since(since) < overload.MaxQueueDelay {
 		return false
 	}
 	l.retry.hasClosed = true
@@ -213,12 +213,12 @@ func (a Admission) RecordWastedReply() {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	q.wastedAt = time.Now()
-	q.patience.GiveUp(overload.MaxDelay)
+	q.patience.GiveUp(overload.MaxQueueDelay)
 }
 
 // noteClientTimeout records that a client has disconnected while waiting for a backend's response, which is a sign of overload.
 func (q *waitQueue) noteClientTimeout() {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	q.patience.GiveUp(overload.MaxDelay)
+	q.patience.GiveUp(overload.MaxQueueDelay)
 }

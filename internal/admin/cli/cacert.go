@@ -22,7 +22,7 @@ func Trusting(file string) (*tls.Config, error) {
 	if file == "" {
 		return nil, nil
 	}
-	text, err := textfile.Read(file, maxBundleBytes)
+	text, err := textfile.ReadText(file, maxBundleBytes)
 	if err != nil {
 		return nil, fail(Usage, "--cacert: %v", err)
 	}

@@ -15,7 +15,7 @@ import (
 
 // addSizing adds the flags with which 'kzfast doctor' checks this host's capacity instead of querying a gateway.
 func addSizing(c *cobra.Command) {
-	var load capacity.Load
+	var load capacity.PlannedLoad
 	flags := c.Flags()
 	flags.Int64Var(&load.Clients, "clients", 0, "check whether this host can hold this `number` of clients")
 	flags.BoolVar(&load.TLS, "tls", false, "with --clients: they use TLS")
@@ -40,8 +40,8 @@ func addSizing(c *cobra.Command) {
 	}
 }
 
-func (t *talk) printCapacity(results []capacity.Result) (err error) {
-	severities := map[capacity.Verdict]api.Severity{capacity.Undecided: api.Info, capacity.TooLow: api.Warning}
+func (t *talk) printCapacity(results []capacity.CapacityResult) (err error) {
+	severities := map[capacity.CapacityVerdict]api.Severity{capacity.Undecided: api.Info, capacity.TooLow: api.Warning}
 	var findings api.List[api.Finding]
 	out := &table{titles: []string{"CHECK", "RESULT", "WHAT"}}
 	for _, r := range results {
@@ -60,8 +60,8 @@ func (t *talk) printCapacity(results []capacity.Result) (err error) {
 	return err
 }
 
-func linesToSet(results []capacity.Result) (text string) {
-	for _, place := range capacity.Places() {
+func linesToSet(results []capacity.CapacityResult) (text string) {
+	for _, place := range capacity.Platforms() {
 		heading := "\n" + string(place) + ":\n"
 		for _, r := range results {
 			if r.Place == place {

@@ -62,6 +62,6 @@ func copyFile(file, beside string, like fs.FileInfo) (path string, err error) {
 		os.Remove(to.Name())
 		return "", err
 	}
-	_ = filecaps.Copy(beside, to.Name()) // last, since chown removes them; the upgrade works without, and warns
+	_ = filecaps.CopyCapabilities(beside, to.Name()) // last, since chown removes them; the upgrade works without, and warns
 	return to.Name(), nil
 }

@@ -60,7 +60,7 @@ contain client addresses and user names: review it before you share it.`,
 		if file == "" {
 			file = "kzfast-support-" + time.Now().Format("20060102-150405") + ".tar.gz"
 		}
-		if err := outfile.Check(file, false); err != nil {
+		if err := outfile.CheckOutput(file, false); err != nil {
 			return fail(Usage, "--output: %v", err)
 		}
 		var text bytes.Buffer
@@ -68,7 +68,7 @@ contain client addresses and user names: review it before you share it.`,
 		if err != nil {
 			return err
 		}
-		if err := outfile.Write(file, text.Bytes(), 0o600, false); err != nil {
+		if err := outfile.WriteOutput(file, text.Bytes(), 0o600, false); err != nil {
 			return err
 		}
 		if t.json {

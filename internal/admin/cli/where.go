@@ -111,7 +111,7 @@ func (w *where) remote(ctx context.Context) (*gateway, error) {
 	if w.tokenFile == "" {
 		return nil, fail(Usage, "--url needs --token-file FILE: one of the tokens in the gateway's kz:admin.token-file")
 	}
-	text, err := textfile.Read(w.tokenFile, 64<<10)
+	text, err := textfile.ReadText(w.tokenFile, 64<<10)
 	if err != nil {
 		return nil, fail(Usage, "--token-file: %v", err)
 	}

@@ -107,7 +107,7 @@ func (d *Drains) watch() {
 		case <-d.o.Tasks.Ctx.Done():
 			return
 		case <-d.wake:
-		case <-coalesce.After(watchInterval):
+		case <-coalesce.AfterAligned(watchInterval):
 		}
 		_ = d.o.Panics.Run("backend drains", func() error {
 			d.mu.Lock()

@@ -88,7 +88,7 @@ type link struct {
 func (r *Relays) newLink(loop *engine.Loop) *link {
 	k := &link{relays: r, loop: loop, ended: func() {}}
 	k.member.link, k.backend.link = k, k
-	splice.Join(&k.member.End, &k.backend.End)
+	splice.Splice(&k.member.SpliceEnd, &k.backend.SpliceEnd)
 	return k
 }
 
@@ -167,14 +167,14 @@ func (k *link) release() {
 
 // A memberEnd handles the connection from the other member.
 type memberEnd struct {
-	splice.End
+	splice.SpliceEnd
 	link *link
 }
 
 func (e *memberEnd) Data(p []byte) {
 	switch k := e.link; {
 	case k.state == spliced:
-		e.End.Data(p)
+		e.SpliceEnd.Data(p)
 	case k.state == reading:
 		k.readRequest(p)
 	case k.state == confirming && p[0] == dialer.RelayReady && k.backend.Conn != nil:
@@ -182,7 +182,7 @@ func (e *memberEnd) Data(p []byte) {
 		e.Conn.SetTimeout(0)
 		k.backend.Conn.Resume()
 		if len(p) > 1 {
-			e.End.Data(p[1:])
+			e.SpliceEnd.Data(p[1:])
 		}
 	default:
 		e.Conn.Abort()
@@ -194,7 +194,7 @@ func (e *memberEnd) EOF() {
 		e.Conn.Abort()
 		return
 	}
-	e.End.EOF()
+	e.SpliceEnd.EOF()
 }
 
 func (e *memberEnd) Timeout() { e.Conn.Abort() }
@@ -212,7 +212,7 @@ func (e *memberEnd) Closed(err error) {
 
 // A backendEnd handles the connection to the backend.
 type backendEnd struct {
-	splice.End
+	splice.SpliceEnd
 	link *link
 }
 

@@ -188,7 +188,7 @@ func (all *Services) Run(ctx context.Context, c *cluster.Cluster, republish func
 		select {
 		case <-ctx.Done():
 		case <-all.relays.wakeup:
-		case <-coalesce.After(time.Second):
+		case <-coalesce.AfterAligned(time.Second):
 		}
 	}
 }

@@ -19,9 +19,9 @@ func TestClosingStartsLateAndEndsInTime(t *testing.T) {
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			began := time.Now()
-			s := NewSchedule(began.Add(tt.deadline), tt.open)
+			s := NewDrainSchedule(began.Add(tt.deadline), tt.open)
 			move, closing := tt.deadline, tt.deadline
-			for open, batch := tt.open, s.Batch(tt.takers); open > 0; time.Sleep(Interval) {
+			for open, batch := tt.open, s.Batch(tt.takers); open > 0; time.Sleep(DrainInterval) {
 				if s.MustMove(open, batch) {
 					move = min(move, time.Since(began))
 				}
@@ -38,7 +38,7 @@ func TestClosingStartsLateAndEndsInTime(t *testing.T) {
 
 func TestOnlyRepeatedRecentProbesAreRegular(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var p, restored Probes
+		var p, restored ReadinessProbes
 		if p.Record(netip.Addr{}); p.IsPolled() {
 			t.Error("one probe counts as regular")
 		}

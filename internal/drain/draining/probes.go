@@ -19,9 +19,9 @@ const (
 	checkTime = time.Second
 )
 
-// Probes records the readiness probes that the gateway receives, to estimate how long load balancers need to notice a
+// ReadinessProbes records the readiness probes that the gateway receives, to estimate how long load balancers need to notice a
 // drain. It is safe for concurrent use.
-type Probes struct {
+type ReadinessProbes struct {
 	mu               sync.Mutex
 	previous, latest int64                 // The times of the last two probes from any source, in Unix nanoseconds.
 	pollers          map[netip.Addr]poller // The zero address holds the probes from before a binary upgrade.
@@ -42,7 +42,7 @@ func (p poller) interval() time.Duration { return max(p.gaps[0], p.gaps[1]) }
 func (p poller) hasStopped() bool { return time.Since(p.latest) > 2*p.interval()+checkTime }
 
 // Record notes a readiness probe. from is the zero address for a local command, which has no polling interval.
-func (p *Probes) Record(from netip.Addr) {
+func (p *ReadinessProbes) Record(from netip.Addr) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	now := time.Now()
@@ -59,7 +59,7 @@ func (p *Probes) Record(from netip.Addr) {
 
 // track stores the probe timing of the address from. A new address is ignored if maxPollers others are still active.
 // The caller must hold p.mu.
-func (p *Probes) track(from netip.Addr, state poller) {
+func (p *ReadinessProbes) track(from netip.Addr, state poller) {
 	if p.pollers == nil {
 		p.pollers = make(map[netip.Addr]poller)
 	}
@@ -74,14 +74,14 @@ func (p *Probes) track(from netip.Addr, state poller) {
 
 // IsPolled reports whether something polls the member's readiness, and so will notice a drain. A single probe, as from
 // a script that waits for the start, does not count.
-func (p *Probes) IsPolled() bool {
+func (p *ReadinessProbes) IsPolled() bool {
 	previous, _ := p.Snapshot()
 	return time.Since(time.Unix(0, previous)) < readinessWindow
 }
 
 // TimeToNotice returns how long the slowest load balancer needs to mark this gateway as down, if that takes threshold
 // failed readiness probes. It is 0 if nothing polls, or if threshold is 0.
-func (p *Probes) TimeToNotice(threshold int) time.Duration {
+func (p *ReadinessProbes) TimeToNotice(threshold int) time.Duration {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	var slowest time.Duration
@@ -93,20 +93,20 @@ func (p *Probes) TimeToNotice(threshold int) time.Duration {
 	if slowest == 0 || threshold == 0 {
 		return 0
 	}
-	return (time.Duration(threshold)*slowest + checkTime).Round(Interval)
+	return (time.Duration(threshold)*slowest + checkTime).Round(DrainInterval)
 }
 
 // Snapshot returns the times of the last two readiness probes, in Unix nanoseconds, to be saved across a binary
 // upgrade.
-func (p *Probes) Snapshot() (previous, latest int64) {
+func (p *ReadinessProbes) Snapshot() (previous, latest int64) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.previous, p.latest
 }
 
-// Restore sets the times of the last two probes after a binary upgrade, as [Probes.Snapshot] returned them. Their
+// Restore sets the times of the last two probes after a binary upgrade, as [ReadinessProbes.Snapshot] returned them. Their
 // difference serves as the polling interval until new probes have been measured.
-func (p *Probes) Restore(previous, latest int64) {
+func (p *ReadinessProbes) Restore(previous, latest int64) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.previous, p.latest = previous, latest

@@ -28,7 +28,7 @@ func TestTimeToNoticeFollowsTheSlowestPoller(t *testing.T) {
 		"probes are far apart":     {[][]int{{1, 59}}, 0},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			var p Probes
+			var p ReadinessProbes
 			for i, seconds := range tt.probes {
 				for _, s := range seconds {
 					time.AfterFunc(time.Duration(s)*second, func() { p.Record(address(i)) })
@@ -45,7 +45,7 @@ func TestTimeToNoticeFollowsTheSlowestPoller(t *testing.T) {
 func TestPollingIntervalSurvivesAnUpgrade(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		var p, restored Probes
+		var p, restored ReadinessProbes
 		p.Record(address(1))
 		time.Sleep(5 * time.Second)
 		p.Record(address(1))
@@ -63,7 +63,7 @@ func TestPollingIntervalSurvivesAnUpgrade(t *testing.T) {
 func TestPollersAreBounded(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		var p Probes
+		var p ReadinessProbes
 		for i := range 2 * maxPollers {
 			p.Record(address(i))
 		}

@@ -38,18 +38,18 @@ type rig struct {
 	loop   *recovery.Loop
 	server *recovery.Server
 	worker *front.Worker
-	idle   *idle.Budget
+	idle   *idle.IdleBudget
 }
 
 func newRig(t *testing.T, server *recovery.Server) *rig {
 	r := &rig{t: t, loop: recovery.NewLoop(t), server: server}
 	r.worker = front.NewWorker(r.loop, 0, new(front.Options))
-	r.idle = idle.NewBudget(1, func(_ int, task func()) bool { return r.loop.Post(task) }, func(int) int { return 10_000 })
+	r.idle = idle.NewIdleBudget(1, func(_ int, task func()) bool { return r.loop.Post(task) }, func(int) int { return 10_000 })
 	r.loop.Listen(backendAddr, r.acceptAtBackend)
 	return r
 }
 
-func (r *rig) IdleBudget() *idle.Budget          { return r.idle }
+func (r *rig) IdleBudget() *idle.IdleBudget      { return r.idle }
 func (*rig) ReserveTimeWait(netip.AddrPort) bool { return true }
 
 // probe succeeds also during a freeze, in which the backend's kernel still accepts connections.

@@ -9,7 +9,7 @@
 // that any server treats as equal have the same loosest form.
 //
 // The order of the steps matters only for the end of a parameter. Tomcat drops /;a%2Fb/ as a whole, whereas a server
-// that decodes first finds the segment b in it. A [Tree] considers both.
+// that decodes first finds the segment b in it. A [PathTree] considers both.
 //
 // Paths are decoded as in [http1.Request]. Dot segments are not resolved, so the caller must handle "." and "..".
 package readings

@@ -7,8 +7,8 @@ import (
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 )
 
-// A Segment is a part of a decoded path between two characters that some server takes for a slash.
-type Segment struct {
+// A PathSegment is a part of a decoded path between two characters that some server takes for a slash.
+type PathSegment struct {
 	hasParameter bool
 	EndsPath     bool // some servers end the path here; for the others, the name matches no accept URI
 	// IsAmbiguous says that servers disagree about the segment's parameter: it may end the path, or include the next
@@ -20,7 +20,7 @@ type Segment struct {
 }
 
 // cutSegment cuts the first segment and its separator off path. It appends the name to buf, in its loosest form, which may be empty.
-func cutSegment(buf, path []byte) (name []byte, s Segment, rest []byte) {
+func cutSegment(buf, path []byte) (name []byte, s PathSegment, rest []byte) {
 	plain := 0
 	for plain < len(path) && path[plain]-'a' <= 'z'-'a' { // fast path for lower-case letters
 		plain++

@@ -5,31 +5,31 @@ import (
 	"strings"
 )
 
-// A Tree maps path prefixes to values, and finds the prefixes that a request path matches in any server's
+// A PathTree maps path prefixes to values, and finds the prefixes that a request path matches in any server's
 // interpretation. The zero value is empty.
-type Tree[T any] struct {
-	children map[string]*Tree[T] // by the loosest name of a segment
+type PathTree[T any] struct {
+	children map[string]*PathTree[T] // by the loosest name of a segment
 	values   []T
 }
 
 // Add stores value under a path as [AppendLoosest] returns it. It ignores the root, which every path matches anyway.
-func (t *Tree[T]) Add(loosest string, value T) {
+func (t *PathTree[T]) Add(loosest string, value T) {
 	if loosest == "" {
 		return
 	}
 	for name := range strings.SplitSeq(loosest[len("/"):], "/") {
 		if t.children[name] == nil {
 			if t.children == nil {
-				t.children = make(map[string]*Tree[T])
+				t.children = make(map[string]*PathTree[T])
 			}
-			t.children[name] = new(Tree[T])
+			t.children[name] = new(PathTree[T])
 		}
 		t = t.children[name]
 	}
 	t.values = append(t.values, value)
 }
 
-func (t *Tree[T]) IsEmpty() bool { return t.children == nil }
+func (t *PathTree[T]) IsEmpty() bool { return t.children == nil }
 
 // maxReadings bounds the number of interpretations that Walk tracks at once, and so the work per byte of a path. A
 // second interpretation arises only from a parameter with an escaped slash, followed by the name of an accept path.
@@ -37,14 +37,14 @@ const maxReadings = 8
 
 // A cursor is the position of one interpretation of a path in the tree.
 type cursor[T any] struct {
-	node        *Tree[T]
+	node        *PathTree[T]
 	inParameter bool // the following segments, up to a plain slash, may belong to a parameter
 }
 
 // Walk calls visit for each node with values that some interpretation of path reaches. s is the segment that matched,
 // and rest is the remainder of path. Walk reports false if visit does, or if there are more than maxReadings
 // interpretations.
-func (t *Tree[T]) Walk(path []byte, visit func(values []T, s Segment, rest []byte) bool) bool {
+func (t *PathTree[T]) Walk(path []byte, visit func(values []T, s PathSegment, rest []byte) bool) bool {
 	var buf [64]byte
 	var arrays [2][2 * maxReadings]cursor[T]
 	current := append(arrays[0][:0], cursor[T]{node: t})
@@ -77,7 +77,7 @@ func (t *Tree[T]) Walk(path []byte, visit func(values []T, s Segment, rest []byt
 }
 
 // appendCursor adds a cursor at node to all, merging it with one that is already at that node.
-func appendCursor[T any](all []cursor[T], node *Tree[T], inParameter bool) []cursor[T] {
+func appendCursor[T any](all []cursor[T], node *PathTree[T], inParameter bool) []cursor[T] {
 	if i := slices.IndexFunc(all, func(r cursor[T]) bool { return r.node == node }); i >= 0 {
 		all[i].inParameter = all[i].inParameter || inParameter
 		return all
@@ -86,6 +86,6 @@ func appendCursor[T any](all []cursor[T], node *Tree[T], inParameter bool) []cur
 }
 
 // MayCover reports whether path may lie at or below any path of t.
-func (t *Tree[T]) MayCover(path []byte) bool {
-	return !t.Walk(path, func([]T, Segment, []byte) bool { return false })
+func (t *PathTree[T]) MayCover(path []byte) bool {
+	return !t.Walk(path, func([]T, PathSegment, []byte) bool { return false })
 }

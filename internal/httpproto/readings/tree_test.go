@@ -14,13 +14,13 @@ var serverSteps = []func(string) string{
 	strings.NewReplacer("%2F", "/").Replace,
 	strings.NewReplacer(`\`, "/").Replace,
 	strings.ToLower,
-	replacing(`;[^/]*`, ""),
-	replacing(`[?#].*`, ""),
-	replacing(`[. ]+(/|$)`, "$1"),
-	replacing(`//+`, "/"),
+	replacingInPath(`;[^/]*`, ""),
+	replacingInPath(`[?#].*`, ""),
+	replacingInPath(`[. ]+(/|$)`, "$1"),
+	replacingInPath(`//+`, "/"),
 }
 
-func replacing(pattern, with string) func(string) string {
+func replacingInPath(pattern, with string) func(string) string {
 	r := regexp.MustCompile(pattern)
 	return func(s string) string { return r.ReplaceAllString(s, with) }
 }
@@ -28,7 +28,7 @@ func replacing(pattern, with string) func(string) string {
 func TestTreeFollowsEveryOrderOfSteps(t *testing.T) {
 	t.Parallel()
 	accepts := []string{"/a", "/b", "/a/a", "/a/b", "/b/a/b"}
-	var tree Tree[string]
+	var tree PathTree[string]
 	for _, a := range accepts {
 		tree.Add(a, a)
 	}
@@ -36,16 +36,16 @@ func TestTreeFollowsEveryOrderOfSteps(t *testing.T) {
 	for range 20000 {
 		path := "/"
 		for range rng.IntN(9) {
-			path += oneOf(rng, "a", "b", "A", "%61", "/", "/", "/", "%2F", `\`, "%5C", ";", ";", "%3B", "?", "%3F", "#", "a.")
+			path += oneOfReadings(rng, "a", "b", "A", "%61", "/", "/", "/", "%2F", `\`, "%5C", ";", ";", "%3B", "?", "%3F", "#", "a.")
 		}
 		var found []string
-		tree.Walk([]byte(path), func(values []string, _ Segment, _ []byte) bool {
+		tree.Walk([]byte(path), func(values []string, _ PathSegment, _ []byte) bool {
 			found = append(found, values...)
 			return true
 		})
 		read := path
 		for range rng.IntN(8) {
-			read = oneOf(rng, serverSteps...)(read)
+			read = oneOfReadings(rng, serverSteps...)(read)
 		}
 		for _, a := range accepts {
 			if !strings.HasPrefix(read+"/", a+"/") {
@@ -66,15 +66,15 @@ func TestTreeFollowsEveryOrderOfSteps(t *testing.T) {
 }
 
 func TestTreeRefusesTooManyReadings(t *testing.T) {
-	var tree Tree[int]
+	var tree PathTree[int]
 	path := "/;"
 	for _, name := range strings.Split("abcdefghij", "") {
 		tree.Add("/"+name+"/x", 0)
 		path += "%2F" + name + ";"
 	}
-	if tree.Walk([]byte(path), func([]int, Segment, []byte) bool { return true }) {
+	if tree.Walk([]byte(path), func([]int, PathSegment, []byte) bool { return true }) {
 		t.Errorf("%s has been followed to its end", path)
 	}
 }
 
-func oneOf[T any](rng *rand.Rand, list ...T) T { return list[rng.IntN(len(list))] }
+func oneOfReadings[T any](rng *rand.Rand, list ...T) T { return list[rng.IntN(len(list))] }

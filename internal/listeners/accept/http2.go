@@ -130,8 +130,8 @@ func (s stream) Move(*engine.Loop, []byte) { s.Abort() }
 
 // pair splices s to one end of a new socket pair, and returns the other end.
 func (s stream) pair() (accepted, error) {
-	b := &streamSplice{stream: splice.End{Conn: s.Stream, Framed: true}}
-	splice.Join(&b.stream, &b.End)
+	b := &streamSplice{stream: splice.SpliceEnd{Conn: s.Stream, Framed: true}}
+	splice.Splice(&b.stream, &b.SpliceEnd)
 	other, err := s.Loop().Pair(b.open)
 	if err != nil {
 		return nil, err
@@ -144,8 +144,8 @@ func (s stream) pair() (accepted, error) {
 
 // A streamSplice splices a stream to a socket on its loop, and is the handler of the socket.
 type streamSplice struct {
-	splice.End
-	stream splice.End
+	splice.SpliceEnd
+	stream splice.SpliceEnd
 }
 
 func (b *streamSplice) open(c *engine.Conn) engine.Handler {

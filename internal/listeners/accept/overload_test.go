@@ -64,7 +64,7 @@ func TestOverloadedListenerRaisesAnAlarm(t *testing.T) {
 		troubles := OverloadAlarms(ls, time.Now())
 		return sample(metrics.TLSQueueLength.Name) == 2 && len(troubles) == 1 && troubles[0].Name == "tls_overloaded"
 	})
-	if delay := sample(metrics.TLSQueueDelay.Name); delay < overload.MaxDelay.Seconds() {
+	if delay := sample(metrics.TLSQueueDelay.Name); delay < overload.MaxQueueDelay.Seconds() {
 		t.Errorf("the oldest handshake has waited %v s, yet the alarm is raised", delay)
 	}
 	leave()

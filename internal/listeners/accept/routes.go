@@ -34,7 +34,7 @@ type routes struct {
 // A host holds the routes that are bound under one authority.
 type host struct {
 	bindings      pathTable[binding]
-	claimants     readings.Tree[claimant]
+	claimants     readings.PathTree[claimant]
 	rank          int  // see [rankOf]
 	hasOwnService bool // some binding is not internal
 }

@@ -15,7 +15,7 @@ import (
 // service that it does not publish, or serve them past that service's rules.
 func (x *Index) Subpaths(balancer conf.URI) func(rest []byte) bool {
 	var passes bool
-	var nested readings.Tree[struct{}]
+	var nested readings.PathTree[struct{}]
 	for _, s := range x.cfg.BalancedBy(balancer) {
 		isWebSocket := balancer.Scheme == "ws" || balancer.Scheme == "wss"
 		passes = passes || s.HTTPProxy != nil || isWebSocket && s.Proxy != nil && s.ConnectOptions.ClientRequest

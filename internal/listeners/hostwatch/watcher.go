@@ -98,7 +98,7 @@ func (w *Watcher) Run(ctx context.Context) {
 		if w.drift != "" && time.Since(w.driftSince) < reloadGap {
 			period = settlePeriod
 		}
-		due = coalesce.After(period)
+		due = coalesce.AfterAligned(period)
 	}
 }
 

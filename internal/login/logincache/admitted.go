@@ -30,19 +30,19 @@ const (
 	memoryShare = 8
 )
 
-// A Key is a keyed hash of a client's credentials. It reveals nothing about them without a cluster key.
-type Key [16]byte
+// A CacheKey is a keyed hash of a client's credentials. It reveals nothing about them without a cluster key.
+type CacheKey [16]byte
 
-// A Login is a login server's result.
-type Login struct {
-	Key   Key
+// A CachedLogin is a login server's result.
+type CachedLogin struct {
+	Key   CacheKey
 	User  string
 	Roles []string
 	Ends  time.Time // zero for never
 }
 
-// Clients holds the logins of this member and of the others. A nil *Clients is an empty cache.
-type Clients struct {
+// Cache holds the logins of this member and of the others. A nil *Clients is an empty cache.
+type Cache struct {
 	log      *slog.Logger
 	logged   throttle.Throttle
 	maxBytes int64    // the size limit of all tables; 0 means a share of the memory budget, and only tests set it
@@ -70,21 +70,21 @@ type lostMember struct {
 	until  time.Time
 }
 
-// New returns a cache for a cluster with the given keys, or nil if there are none.
-func New(log *slog.Logger, keys [][]byte) *Clients {
+// NewCache returns a cache for a cluster with the given keys, or nil if there are none.
+func NewCache(log *slog.Logger, keys [][]byte) *Cache {
 	if len(keys) == 0 {
 		return nil
 	}
-	return &Clients{
+	return &Cache{
 		log: log, keys: trust.DeriveKeys(keys, "kzfast admitted client"),
-		remotes: make(map[string]*remote), local: local{logins: make(map[Key]*localLogin), changed: make(map[Key]bool)},
+		remotes: make(map[string]*remote), local: local{logins: make(map[CacheKey]*localLogin), changed: make(map[CacheKey]bool)},
 	}
 }
 
 // KeyOf returns the key for a client's credentials.
-func (c *Clients) KeyOf(credentials ...[]byte) Key { return keyOf(c.keys[0], credentials) }
+func (c *Cache) KeyOf(credentials ...[]byte) CacheKey { return keyOf(c.keys[0], credentials) }
 
-func keyOf(secret []byte, credentials [][]byte) (k Key) {
+func keyOf(secret []byte, credentials [][]byte) (k CacheKey) {
 	h := hmac.New(sha256.New, secret)
 	for _, b := range credentials {
 		h.Write(binary.BigEndian.AppendUint64(nil, uint64(len(b))))
@@ -95,7 +95,7 @@ func keyOf(secret []byte, credentials [][]byte) (k Key) {
 }
 
 // Lookup returns the login of a client whose member was recently lost, or nil. It may be called on an event loop.
-func (c *Clients) Lookup(credentials func() [][]byte) *Login {
+func (c *Cache) Lookup(credentials func() [][]byte) *CachedLogin {
 	if c == nil {
 		return nil
 	}
@@ -116,7 +116,7 @@ func (c *Clients) Lookup(credentials func() [][]byte) *Login {
 }
 
 // HandleEvent processes a cluster event about another member.
-func (c *Clients) HandleEvent(e cluster.Event) {
+func (c *Cache) HandleEvent(e cluster.Event) {
 	if c == nil {
 		return
 	}
@@ -149,16 +149,16 @@ func (c *Clients) HandleEvent(e cluster.Event) {
 }
 
 // addRemote starts the state for a member. The caller holds mu.
-func (c *Clients) addRemote(id string) *remote {
+func (c *Cache) addRemote(id string) *remote {
 	o := &remote{logins: newTable()}
 	c.remotes[id] = o
 	return o
 }
 
-func (c *Clients) limit() int64 { return cmp.Or(c.maxBytes, memory.Share(memoryShare)) }
+func (c *Cache) limit() int64 { return cmp.Or(c.maxBytes, memory.Share(memoryShare)) }
 
 // freeBytes returns how many more bytes the tables may use. The caller holds mu.
-func (c *Clients) freeBytes() int64 {
+func (c *Cache) freeBytes() int64 {
 	var tables []*table
 	for _, o := range c.remotes {
 		tables = append(tables, o.logins)
@@ -179,7 +179,7 @@ func (c *Clients) freeBytes() int64 {
 
 // updateRecent updates the list of recently lost members. It removes the expired entries and the one for the member ID
 // without, and appends add unless that is nil. The caller holds mu.
-func (c *Clients) updateRecent(add *lostMember, without string) {
+func (c *Cache) updateRecent(add *lostMember, without string) {
 	var list []lostMember
 	if old := c.recent.Load(); old != nil {
 		for _, m := range *old {

@@ -16,7 +16,7 @@ import (
 type town map[string]*resident
 
 type resident struct {
-	*Clients
+	*Cache
 	town town
 	id   string
 	deaf bool
@@ -66,14 +66,14 @@ func newTown(n int, keys ...string) (t town, list []*resident) {
 		for _, k := range keys {
 			secrets = append(secrets, []byte(k))
 		}
-		r := &resident{Clients: New(slog.New(slog.DiscardHandler), secrets), town: t, id: fmt.Sprintf("tcp://10.0.0.%d:1", i+1)}
+		r := &resident{Cache: NewCache(slog.New(slog.DiscardHandler), secrets), town: t, id: fmt.Sprintf("tcp://10.0.0.%d:1", i+1)}
 		t[r.id], list = r, append(list, r)
 	}
 	return t, list
 }
 
-func (r *resident) login(user string) Key {
-	l := &Login{Key: r.KeyOf([]byte("realm"), []byte(user)), User: user, Roles: []string{"A", "B"}}
+func (r *resident) login(user string) CacheKey {
+	l := &CachedLogin{Key: r.KeyOf([]byte("realm"), []byte(user)), User: user, Roles: []string{"A", "B"}}
 	r.Enter(l)
 	return l.Key
 }
@@ -128,7 +128,7 @@ func TestAfterReload(t *testing.T) {
 	all, m := newTown(2, "0123456789abcdef")
 	m[0].login("joe")
 	all.settle(m...)
-	m[1].Clients = New(slog.New(slog.DiscardHandler), [][]byte{[]byte("0123456789abcdef")})
+	m[1].Cache = NewCache(slog.New(slog.DiscardHandler), [][]byte{[]byte("0123456789abcdef")})
 	all.settle(m...)
 	all.lose(m[0])
 	if !m[1].believes("joe") {
@@ -152,12 +152,12 @@ func TestOtherKeys(t *testing.T) {
 }
 
 func FuzzRead(f *testing.F) {
-	f.Add((&Login{User: "joe", Roles: []string{"A"}, Ends: time.Unix(1, 0)}).Append([]byte{1, tagAdded, 29}))
+	f.Add((&CachedLogin{User: "joe", Roles: []string{"A"}, Ends: time.Unix(1, 0)}).Append([]byte{1, tagAdded, 29}))
 	f.Fuzz(func(t *testing.T, b []byte) {
-		c := New(slog.New(slog.DiscardHandler), [][]byte{[]byte("0123456789abcdef")})
+		c := NewCache(slog.New(slog.DiscardHandler), [][]byte{[]byte("0123456789abcdef")})
 		_ = c.applyUpdate(c.addRemote("other"), b)
-		if l, err := ReadLogin(b); err == nil {
-			again, err := ReadLogin(l.Append(nil))
+		if l, err := ReadCachedLogin(b); err == nil {
+			again, err := ReadCachedLogin(l.Append(nil))
 			if err != nil || again.User != l.User || again.Key != l.Key || len(again.Roles) > len(l.Roles) || !again.Ends.Equal(l.Ends) && l.Ends.Unix() != 0 {
 				t.Errorf("%+v became %+v, %v", l, again, err)
 			}

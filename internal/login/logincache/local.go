@@ -10,24 +10,24 @@ import (
 // logins are copied.
 type local struct {
 	mu      sync.Mutex
-	logins  map[Key]*localLogin
-	changed map[Key]bool // the keys that have changed since the last update was sent
+	logins  map[CacheKey]*localLogin
+	changed map[CacheKey]bool // the keys that have changed since the last update was sent
 }
 
 // A localLogin is a login and the number of this member's clients that use it.
 type localLogin struct {
-	login   *Login
+	login   *CachedLogin
 	clients int
 }
 
 // A change is a login that was added, or only the key of one that was removed.
 type change struct {
-	Key
-	added *Login
+	CacheKey
+	added *CachedLogin
 }
 
 // Enter records that a client of this member uses the login l, until Leave is called.
-func (c *Clients) Enter(l *Login) {
+func (c *Cache) Enter(l *CachedLogin) {
 	o := &c.local
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -42,7 +42,7 @@ func (c *Clients) Enter(l *Login) {
 }
 
 // Leave removes a client whose connection has ended.
-func (c *Clients) Leave(k Key) {
+func (c *Cache) Leave(k CacheKey) {
 	o := &c.local
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -63,7 +63,7 @@ func (o *local) takeChanges() iter.Seq[change] {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	changed := o.changed
-	o.changed = make(map[Key]bool)
+	o.changed = make(map[CacheKey]bool)
 	return current(o, changed)
 }
 
@@ -72,7 +72,7 @@ func (o *local) all() iter.Seq[change] { return current(o, o.logins) }
 
 // current yields the current state of each login in keys. It releases the lock while it yields, which is safe because
 // entries may be added and deleted between the steps of a range over a map.
-func current[V any](o *local, keys map[Key]V) iter.Seq[change] {
+func current[V any](o *local, keys map[CacheKey]V) iter.Seq[change] {
 	return func(yield func(change) bool) {
 		var copied []change
 		flush := func() bool {
@@ -88,7 +88,7 @@ func current[V any](o *local, keys map[Key]V) iter.Seq[change] {
 		}
 		o.mu.Lock()
 		for k := range keys {
-			n := change{Key: k}
+			n := change{CacheKey: k}
 			if h := o.logins[k]; h != nil {
 				n.added = h.login
 			}

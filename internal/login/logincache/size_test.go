@@ -28,7 +28,7 @@ func (p tap) Tell(member string, b []byte) error {
 func (r *resident) enterMany(n int) {
 	roles := []string{"A", "B"}
 	for i := range n {
-		l := &Login{User: fmt.Sprint("client ", i), Roles: roles}
+		l := &CachedLogin{User: fmt.Sprint("client ", i), Roles: roles}
 		binary.BigEndian.PutUint64(l.Key[:], uint64(i))
 		r.Enter(l)
 	}
@@ -64,7 +64,7 @@ func TestAllLoginsOfALargeMemberAreShared(t *testing.T) {
 func TestUpdatesAreSmallAndLoopsGoOnMeanwhile(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		all, m := newTown(2, "0123456789abcdef")
-		var keys []Key
+		var keys []CacheKey
 		for i := range 4 * perLock {
 			keys = append(keys, m[0].login(fmt.Sprint(i, strings.Repeat("x", 1000))))
 		}

@@ -47,14 +47,14 @@ type Cluster interface {
 }
 
 // Run sends added and removed logins to the other members until ctx ends.
-func (c *Clients) Run(ctx context.Context, all Cluster) {
-	t := coalesce.After(syncInterval)
+func (c *Cache) Run(ctx context.Context, all Cluster) {
+	t := coalesce.AfterAligned(syncInterval)
 	for {
 		select {
 		case <-ctx.Done():
 			return
 		case <-t:
-			t = coalesce.After(syncInterval)
+			t = coalesce.AfterAligned(syncInterval)
 			c.expire()
 			c.sendUpdates(ctx, all)
 		}
@@ -62,14 +62,14 @@ func (c *Clients) Run(ctx context.Context, all Cluster) {
 }
 
 // expire frees the logins of members whose grace period is over.
-func (c *Clients) expire() {
+func (c *Cache) expire() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.updateRecent(nil, "")
 }
 
 // sendUpdates sends the changes to the members that are in sync, and all logins to the rest.
-func (c *Clients) sendUpdates(ctx context.Context, all Cluster) {
+func (c *Cache) sendUpdates(ctx context.Context, all Cluster) {
 	synced, unsynced, wantsAll := c.beginRound(all.Members())
 	c.send(ctx, all, synced, encodeUpdates(c.local.takeChanges(), false))
 	c.send(ctx, all, unsynced, encodeUpdates(c.local.all(), wantsAll))
@@ -77,7 +77,7 @@ func (c *Clients) sendUpdates(ctx context.Context, all Cluster) {
 
 // beginRound splits the IDs of the other members into those that are in sync and those that are not, and marks all as
 // in sync. wantsAll reports that this member needs all logins of an unsynced one.
-func (c *Clients) beginRound(members []cluster.Member) (synced, unsynced []string, wantsAll bool) {
+func (c *Cache) beginRound(members []cluster.Member) (synced, unsynced []string, wantsAll bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for _, m := range members {
@@ -98,7 +98,7 @@ func (c *Clients) beginRound(members []cluster.Member) (synced, unsynced []strin
 }
 
 // send sends each update to the members before it encodes the next one.
-func (c *Clients) send(ctx context.Context, all Cluster, members []string, updates iter.Seq[[]byte]) {
+func (c *Cache) send(ctx context.Context, all Cluster, members []string, updates iter.Seq[[]byte]) {
 	if len(members) == 0 {
 		return
 	}
@@ -112,7 +112,7 @@ func (c *Clients) send(ctx context.Context, all Cluster, members []string, updat
 }
 
 // tell sends an update to members, and returns those that it has reached. The others get all logins in the next round.
-func (c *Clients) tell(all Cluster, members []string, update []byte) (reached []string) {
+func (c *Cache) tell(all Cluster, members []string, update []byte) (reached []string) {
 	var senders errgroup.Group
 	senders.SetLimit(maxParallel)
 	for _, id := range members {
@@ -145,7 +145,7 @@ func encodeUpdates(changes iter.Seq[change], wantsAll bool) iter.Seq[[]byte] {
 				login = n.added.Append(login[:0])
 				field = formats.AppendText(field[:0], tagAdded, login)
 			} else {
-				field = formats.AppendText(field[:0], tagRemoved, n.Key[:])
+				field = formats.AppendText(field[:0], tagRemoved, n.CacheKey[:])
 			}
 			if len(update) > 1 && len(update)+len(field) > maxUpdateBytes {
 				if !yield(update) {
@@ -161,13 +161,13 @@ func encodeUpdates(changes iter.Seq[change], wantsAll bool) iter.Seq[[]byte] {
 	}
 }
 
-// Append appends the encoding of l to b; [ReadLogin] decodes it.
-func (l *Login) Append(b []byte) []byte {
+// Append appends the encoding of l to b; [ReadCachedLogin] decodes it.
+func (l *CachedLogin) Append(b []byte) []byte {
 	return l.appendResult(formats.AppendText(b, tagKey, l.Key[:]))
 }
 
 // appendResult appends all of l but its key.
-func (l *Login) appendResult(b []byte) []byte {
+func (l *CachedLogin) appendResult(b []byte) []byte {
 	b = formats.AppendText(b, tagUser, l.User)
 	for _, r := range l.Roles {
 		b = formats.AppendText(b, tagRole, r)
@@ -179,7 +179,7 @@ func (l *Login) appendResult(b []byte) []byte {
 }
 
 // applyUpdate applies an update from another member. The caller holds mu.
-func (c *Clients) applyUpdate(o *remote, b []byte) error {
+func (c *Cache) applyUpdate(o *remote, b []byte) error {
 	if len(b) == 0 {
 		return fmt.Errorf("%s: nothing", formats.Logins.Name)
 	}
@@ -193,7 +193,7 @@ func (c *Clients) applyUpdate(o *remote, b []byte) error {
 		case tagWantsAll:
 			o.synced = false
 		case tagAdded:
-			l, err := ReadLogin(v)
+			l, err := ReadCachedLogin(v)
 			if err != nil {
 				return err
 			}
@@ -202,31 +202,31 @@ func (c *Clients) applyUpdate(o *remote, b []byte) error {
 				c.reportFull()
 			}
 		case tagRemoved:
-			if len(v) == len(Key{}) {
-				o.logins.remove(Key(v))
+			if len(v) == len(CacheKey{}) {
+				o.logins.remove(CacheKey(v))
 			}
 		}
 		return nil
 	})
 }
 
-func (c *Clients) reportFull() {
+func (c *Cache) reportFull() {
 	if c.logged.First("full", time.Now()) {
 		c.log.Warn("cache of shared logins is full", "bytes", c.limit(),
 			"remedy", "raise the memory limit, or more clients will hit the authentication server when a member fails")
 	}
 }
 
-// ReadLogin is the inverse of [Login.Append].
-func ReadLogin(b []byte) (*Login, error) {
-	l := new(Login)
+// ReadCachedLogin is the inverse of [CachedLogin.Append].
+func ReadCachedLogin(b []byte) (*CachedLogin, error) {
+	l := new(CachedLogin)
 	err := formats.Each(b, func(tag uint64, v []byte) error {
 		switch tag {
 		case tagKey:
 			if len(v) != len(l.Key) {
 				return fmt.Errorf("key of %d bytes", len(v))
 			}
-			l.Key = Key(v)
+			l.Key = CacheKey(v)
 		case tagUser:
 			l.User = string(v)
 		case tagRole:

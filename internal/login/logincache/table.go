@@ -13,22 +13,22 @@ type table struct {
 
 	// Writers hold Clients.mu as well. Event loops take mu, so it is held for one login at a time.
 	mu     sync.RWMutex
-	logins map[Key]string
+	logins map[CacheKey]string
 }
 
-func newTable() *table { return &table{logins: make(map[Key]string)} }
+func newTable() *table { return &table{logins: make(map[CacheKey]string)} }
 
 func sizeOf(fields string) int64 { return entryBytes + int64(len(fields)) }
 
 // get returns the login with the key k, or nil.
-func (t *table) get(k Key) *Login {
+func (t *table) get(k CacheKey) *CachedLogin {
 	t.mu.RLock()
 	fields, ok := t.logins[k]
 	t.mu.RUnlock()
 	if !ok {
 		return nil
 	}
-	l, err := ReadLogin([]byte(fields))
+	l, err := ReadCachedLogin([]byte(fields))
 	if err != nil {
 		return nil
 	}
@@ -38,7 +38,7 @@ func (t *table) get(k Key) *Login {
 
 // put stores l, unless that would make t larger than maxBytes. An earlier login with the same key is
 // removed in any case, because its roles may be out of date.
-func (t *table) put(l *Login, maxBytes int64) bool {
+func (t *table) put(l *CachedLogin, maxBytes int64) bool {
 	t.remove(l.Key)
 	fields := string(l.appendResult(nil))
 	if t.bytes+sizeOf(fields) > maxBytes {
@@ -51,7 +51,7 @@ func (t *table) put(l *Login, maxBytes int64) bool {
 	return true
 }
 
-func (t *table) remove(k Key) {
+func (t *table) remove(k CacheKey) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if fields, ok := t.logins[k]; ok {

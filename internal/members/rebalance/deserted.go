@@ -14,7 +14,7 @@ type deserted struct {
 	ticks   int            // consecutive ticks in which one of them has had more than twice that count
 }
 
-func findDeserted(members []Member) deserted {
+func findDeserted(members []MemberLoad) deserted {
 	d, unit := deserted{clients: make(map[string]int)}, perWeight(members, 0)
 	for _, m := range members {
 		if float64(desertedDivisor*m.Clients) < unit*float64(m.Weight) {
@@ -26,8 +26,8 @@ func findDeserted(members []Member) deserted {
 
 // haveRecovered advances d by one tick, and reports whether a deserted member has recovered. It resets d when it
 // returns true.
-func (d *deserted) haveRecovered(members []Member) bool {
-	hasGained := slices.ContainsFunc(members, func(m Member) bool {
+func (d *deserted) haveRecovered(members []MemberLoad) bool {
+	hasGained := slices.ContainsFunc(members, func(m MemberLoad) bool {
 		before, isDeserted := d.clients[m.ID]
 		return isDeserted && m.Clients > 2*before
 	})

@@ -8,19 +8,21 @@ import (
 // tolerance is the fraction of its fair share by which a member may deviate while the cluster still counts as balanced.
 const tolerance = 0.1
 
-// A Member holds the load of one cluster member that takes part in rebalancing.
-type Member struct {
+// A MemberLoad holds the load of one cluster member that takes part in rebalancing.
+type MemberLoad struct {
 	ID      string
 	Clients int
 	Weight  int // at least 1
 	IsFull  bool
 
-	// Only a [Pacer] uses the following fields.
+	// Only a [RebalancePacer] uses the following fields.
 	IsUnproven bool // its clients may still be waiting for a backend, so they do not count as a gain yet
 	IsFailing  bool // its latest clients have failed
 }
 
-func (m Member) isSame(other Member) bool { return m.ID == other.ID && m.Weight == other.Weight }
+func (m MemberLoad) isSame(other MemberLoad) bool {
+	return m.ID == other.ID && m.Weight == other.Weight
+}
 
 // A distribution compares each member's client count with its fair share.
 type distribution struct {
@@ -31,10 +33,10 @@ type distribution struct {
 
 // measure computes each member's fair share in proportion to its weight, and its deviation from that share. If there
 // are fewer clients than expected, the shares include the missing ones.
-func measure(members []Member, expected int) distribution {
+func measure(members []MemberLoad, expected int) distribution {
 	missing := max(expected-total(members), 0)
 	unit := perWeight(members, missing)
-	members = slices.DeleteFunc(slices.Clone(members), func(m Member) bool { // a full member cannot take its share
+	members = slices.DeleteFunc(slices.Clone(members), func(m MemberLoad) bool { // a full member cannot take its share
 		return m.IsFull && float64(m.Clients) < unit*float64(m.Weight)
 	})
 	unit = perWeight(members, missing)
@@ -53,7 +55,7 @@ func measure(members []Member, expected int) distribution {
 	return d
 }
 
-func perWeight(members []Member, missing int) float64 {
+func perWeight(members []MemberLoad, missing int) float64 {
 	weights := 0
 	for _, m := range members {
 		weights += m.Weight
@@ -61,7 +63,7 @@ func perWeight(members []Member, missing int) float64 {
 	return float64(total(members)+missing) / float64(max(weights, 1))
 }
 
-func total(members []Member) (clients int) {
+func total(members []MemberLoad) (clients int) {
 	for _, m := range members {
 		clients += m.Clients
 	}

@@ -20,10 +20,10 @@ const (
 	maxDoublings = 2
 )
 
-// A Pacer limits the rate at which a member releases clients that follow redirects. It begins with a trial of a few
+// A RebalancePacer limits the rate at which a member releases clients that follow redirects. It begins with a trial of a few
 // clients, and allows more only as the emptiest members gain and retain clients. Without a gain, it repeats the trial
 // with backoff. It is not safe for concurrent use.
-type Pacer struct {
+type RebalancePacer struct {
 	Self string // the ID of this member
 
 	levels      map[string]level // by member ID
@@ -42,7 +42,7 @@ type level struct {
 
 // Step returns how many clients may be released now. members are those that share clients with this one, itself included.
 // released is the number of clients that have been released since the previous call.
-func (p *Pacer) Step(members []Member, surplus, released int) int {
+func (p *RebalancePacer) Step(members []MemberLoad, surplus, released int) int {
 	if p.idle++; released > 0 {
 		p.credit, p.idle, p.hasReleased = max(p.credit-released, 0), 1, true
 	}
@@ -57,7 +57,7 @@ func (p *Pacer) Step(members []Member, surplus, released int) int {
 	}
 	p.credit += creditPerGain * gain
 	if surplus > 0 && p.credit == 0 {
-		p.tryTrial(surplus, !slices.ContainsFunc(receivers, func(m Member) bool { return !m.IsFailing }))
+		p.tryTrial(surplus, !slices.ContainsFunc(receivers, func(m MemberLoad) bool { return !m.IsFailing }))
 	}
 	p.credit = min(p.credit, creditPerGain*surplus) // so that none is left for a member that falls ill later
 	return min(p.credit, surplus)
@@ -65,19 +65,19 @@ func (p *Pacer) Step(members []Member, surplus, released int) int {
 
 // emptiest returns the members that should receive released clients: those at least half as far below this member as
 // the emptiest one. It uses their counts from before their latest gains.
-func (p *Pacer) emptiest(members []Member) []Member {
+func (p *RebalancePacer) emptiest(members []MemberLoad) []MemberLoad {
 	own, least := 0, math.MaxInt32
-	before := func(m Member) int { return min(m.Clients, p.levels[m.ID].kept) }
+	before := func(m MemberLoad) int { return min(m.Clients, p.levels[m.ID].kept) }
 	for _, m := range members {
 		if least = min(least, before(m)); m.ID == p.Self {
 			own = m.Clients
 		}
 	}
-	return slices.DeleteFunc(slices.Clone(members), func(m Member) bool { return m.ID == p.Self || 2*before(m) > own+least })
+	return slices.DeleteFunc(slices.Clone(members), func(m MemberLoad) bool { return m.ID == p.Self || 2*before(m) > own+least })
 }
 
 // observe records the members' client counts, and reports whether a member has joined.
-func (p *Pacer) observe(members []Member) (hasJoined bool) {
+func (p *RebalancePacer) observe(members []MemberLoad) (hasJoined bool) {
 	levels := make(map[string]level, len(members))
 	for _, m := range members {
 		l, isKnown := p.levels[m.ID]
@@ -92,7 +92,7 @@ func (p *Pacer) observe(members []Member) (hasJoined bool) {
 }
 
 // takeGain updates the peak of each member, and returns the total increase of the receivers' peaks.
-func (p *Pacer) takeGain(members, receivers []Member) (gain int) {
+func (p *RebalancePacer) takeGain(members, receivers []MemberLoad) (gain int) {
 	for _, m := range members {
 		if l := p.levels[m.ID]; l.kept > l.peak && !m.IsUnproven {
 			if slices.Contains(receivers, m) {
@@ -107,7 +107,7 @@ func (p *Pacer) takeGain(members, receivers []Member) (gain int) {
 
 // tryTrial starts a trial if the backoff has expired. If all receivers are failing their clients, it uses the longest
 // backoff and releases only one client.
-func (p *Pacer) tryTrial(surplus int, areFailing bool) {
+func (p *RebalancePacer) tryTrial(surplus int, areFailing bool) {
 	if p.idle < trialTicks<<min(p.failures, maxDoublings) || areFailing && p.idle < trialTicks<<maxDoublings {
 		return
 	}

@@ -10,13 +10,13 @@ import (
 
 // A fleet runs a pacer for each member. The last member is a newcomer, and a released client reconnects within the tick.
 type fleet struct {
-	members  []Member
-	pacers   []Pacer
+	members  []MemberLoad
+	pacers   []RebalancePacer
 	released []int // by each member in the last tick
 	moves    int
 	rand     *rand.Rand
 	choose   func(f *fleet) int // where a client reconnects
-	illness  func(newcomer *Member) (closed int)
+	illness  func(newcomer *MemberLoad) (closed int)
 }
 
 const fleetRate = 50
@@ -24,14 +24,14 @@ const fleetRate = 50
 func newFleet(size, each int, seed uint64, choose func(*fleet) int) *fleet {
 	f := &fleet{released: make([]int, size), rand: rand.New(rand.NewPCG(seed, 0)), choose: choose}
 	for i := range size {
-		f.members = append(f.members, Member{ID: strconv.Itoa(i), Clients: each})
-		f.pacers = append(f.pacers, Pacer{Self: strconv.Itoa(i)})
+		f.members = append(f.members, MemberLoad{ID: strconv.Itoa(i), Clients: each})
+		f.pacers = append(f.pacers, RebalancePacer{Self: strconv.Itoa(i)})
 	}
 	f.newcomer().Clients = 0
 	return f
 }
 
-func (f *fleet) newcomer() *Member { return &f.members[len(f.members)-1] }
+func (f *fleet) newcomer() *MemberLoad { return &f.members[len(f.members)-1] }
 
 func byChance(f *fleet) int { return f.rand.IntN(len(f.members)) }
 
@@ -41,7 +41,7 @@ func lighterOfTwo(f *fleet) int {
 }
 
 // surplus follows balance.Directory.Surplus.
-func (f *fleet) surplus(m Member) int {
+func (f *fleet) surplus(m MemberLoad) int {
 	n, sum := len(f.members), total(f.members)
 	if 8*n*m.Clients <= 9*sum {
 		return 0
@@ -82,7 +82,7 @@ func (f *fleet) ticksUntilEven(isPaced bool) (ticks int) {
 }
 
 // closesAll is a member whose clients appear in one count, and are gone in the next.
-func closesAll(m *Member) (closed int) {
+func closesAll(m *MemberLoad) (closed int) {
 	closed, m.Clients = m.Clients, 0
 	return closed
 }
@@ -109,14 +109,14 @@ func TestHealthyNewcomerIsFilledAboutAsFast(t *testing.T) {
 }
 
 func TestPacerGivesUpAndTriesAgain(t *testing.T) {
-	holdsAll := func(m *Member) int { // its clients wait for a backend
+	holdsAll := func(m *MemberLoad) int { // its clients wait for a backend
 		if m.IsUnproven = true; m.Clients > 2 {
 			m.IsFailing = true
 			return closesAll(m)
 		}
 		return 0
 	}
-	for name, illness := range map[string]func(*Member) int{"closes": closesAll, "holds": holdsAll} {
+	for name, illness := range map[string]func(*MemberLoad) int{"closes": closesAll, "holds": holdsAll} {
 		for seed := range uint64(*seeds) {
 			f := newFleet(3, 30, seed, lighterOfTwo)
 			f.illness = illness
@@ -138,22 +138,22 @@ func TestPacerGivesUpAndTriesAgain(t *testing.T) {
 }
 
 func TestJoinEndsBackoff(t *testing.T) {
-	p := Pacer{Self: "a"}
-	members := []Member{{ID: "a", Clients: 100}, {ID: "ill"}}
+	p := RebalancePacer{Self: "a"}
+	members := []MemberLoad{{ID: "a", Clients: 100}, {ID: "ill"}}
 	released := 0
 	for range 30 {
 		released = p.Step(members, 50, released)
 	}
-	if got := p.Step(append(members, Member{ID: "new"}), 64, released); got != 8 {
+	if got := p.Step(append(members, MemberLoad{ID: "new"}), 64, released); got != 8 {
 		t.Errorf("%d may be released after a join, want 8", got)
 	}
 }
 
 func TestFailingMemberGetsOneTrialClientAtATime(t *testing.T) {
-	p := Pacer{Self: "a"}
+	p := RebalancePacer{Self: "a"}
 	released, got := 0, map[int]int{}
 	for tick := range 60 {
-		released = p.Step([]Member{{ID: "a", Clients: 100}, {ID: "b", IsUnproven: true, IsFailing: true}}, 50, released)
+		released = p.Step([]MemberLoad{{ID: "a", Clients: 100}, {ID: "b", IsUnproven: true, IsFailing: true}}, 50, released)
 		if released > 0 {
 			got[tick] = released
 		}

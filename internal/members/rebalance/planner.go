@@ -7,7 +7,7 @@
 //	idle ─a member joins─▶ settle ─▶ close ─▶ await the returns ─even, or no gain─▶ idle
 //	                                   ▲──────────────┘
 //
-// Clients that follow redirects need no plan, because a balancer places them. A [Pacer] only limits their number.
+// Clients that follow redirects need no plan, because a balancer places them. A [RebalancePacer] only limits their number.
 package rebalance
 
 import (
@@ -15,8 +15,8 @@ import (
 	"time"
 )
 
-// Tick is the interval between two calls of [Planner.Step] or [Pacer.Step], and the unit of the times below.
-const Tick = time.Second
+// RebalanceTick is the interval between two calls of [RebalancePlanner.Step] or [RebalancePacer.Step], and the unit of the times below.
+const RebalanceTick = time.Second
 
 const (
 	settleTicks = 10 // time for load balancers to notice a change, and for a stopped member's clients to reconnect
@@ -36,23 +36,23 @@ const (
 	maxDebt       = 10
 )
 
-// An Event is a change of the plan that operators should know of. Its value is the log message.
-type Event string
+// A RebalanceEvent is a change of the plan that operators should know of. Its value is the log message.
+type RebalanceEvent string
 
-// The events that a [Planner] reports.
+// The events that a [RebalancePlanner] reports.
 const (
-	Started  Event = "rebalancing started"
-	Finished Event = "rebalancing finished"
-	NoEffect Event = "rebalancing stopped: clients cannot be closed, or do not reach the emptier members"
-	NoReturn Event = "rebalancing stopped: closed clients do not reconnect"
+	Started  RebalanceEvent = "rebalancing started"
+	Finished RebalanceEvent = "rebalancing finished"
+	NoEffect RebalanceEvent = "rebalancing stopped: clients cannot be closed, or do not reach the emptier members"
+	NoReturn RebalanceEvent = "rebalancing stopped: closed clients do not reconnect"
 )
 
-// A Planner decides how many clients one member closes in each tick. It is not safe for concurrent use.
-type Planner struct {
+// A RebalancePlanner decides how many clients one member closes in each tick. It is not safe for concurrent use.
+type RebalancePlanner struct {
 	Self   string // the ID of this member
-	Report func(Event)
+	Report func(RebalanceEvent)
 
-	known      []Member
+	known      []MemberLoad
 	hasStarted bool     // the last event reported was Started
 	attempts   int      // attempts left; reset when a member joins
 	delay      int      // ticks until the next attempt
@@ -75,13 +75,13 @@ type attempt struct {
 }
 
 // IsActive reports whether an attempt is under way.
-func (p *Planner) IsActive() bool { return p.attempt != nil }
+func (p *RebalancePlanner) IsActive() bool { return p.attempt != nil }
 
 // Step returns how many clients to close now, at most rate. It retains the slice members. isSteady is false while
 // clients are moving for another reason, or the counts are incomplete. A readmitted member starts an attempt only if it
 // has under a quarter of the mean. A full or avoided member only gives up clients.
-func (p *Planner) Step(members []Member, isSteady bool, rate int) int {
-	hasJoined := slices.ContainsFunc(members, func(m Member) bool { return !slices.ContainsFunc(p.known, m.isSame) })
+func (p *RebalancePlanner) Step(members []MemberLoad, isSteady bool, rate int) int {
+	hasJoined := slices.ContainsFunc(members, func(m MemberLoad) bool { return !slices.ContainsFunc(p.known, m.isSame) })
 	if hasJoined {
 		p.attempts = maxAttempts
 	}
@@ -109,7 +109,7 @@ func (p *Planner) Step(members []Member, isSteady bool, rate int) int {
 	return n
 }
 
-func (p *Planner) start(rate int) {
+func (p *RebalancePlanner) start(rate int) {
 	p.deserted = deserted{}
 	d := measure(p.known, 0)
 	if d.isEven {
@@ -122,7 +122,7 @@ func (p *Planner) start(rate int) {
 	p.startRound(d, rate)
 }
 
-func (p *Planner) startRound(d distribution, rate int) {
+func (p *RebalancePlanner) startRound(d distribution, rate int) {
 	a := p.attempt
 	a.quota, a.closes, a.waited, a.before = 0, 0, 0, total(p.known)
 	for id, surplus := range d.surplus {
@@ -143,7 +143,7 @@ func (a *attempt) advance(clients int) bool {
 	return a.waited >= returnTicks || a.waited >= reportTicks && a.before-clients <= a.closes/4
 }
 
-func (p *Planner) endRound(rate int) {
+func (p *RebalancePlanner) endRound(rate int) {
 	a, clients := p.attempt, total(p.known)
 	d, present := measure(p.known, a.peak), measure(p.known, 0)
 	gain := 0
@@ -176,7 +176,7 @@ func (p *Planner) endRound(rate int) {
 	}
 }
 
-func (p *Planner) stop(why Event, attempts int) {
+func (p *RebalancePlanner) stop(why RebalanceEvent, attempts int) {
 	if p.hasStarted {
 		p.Report(why)
 	}

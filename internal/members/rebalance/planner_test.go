@@ -22,7 +22,7 @@ func TestClusterEvensOutAndStops(t *testing.T) {
 		"one has all":     {[]int{300, 0, 0}, 200},
 		"eighth host":     {[]int{200, 200, 200, 200, 200, 200, 200, 0}, 175},
 	} {
-		for frontName, f := range map[string]front{"least connections": leastConnections, "round robin": roundRobin, "random": random} {
+		for frontName, f := range map[string]loadBalancer{"least connections": leastConnections, "round robin": roundRobin, "random": random} {
 			t.Run(name+"/"+frontName, func(t *testing.T) {
 				closesPerMove := len(start.counts) // all but one in that many go to a member that has enough
 				if frontName == "least connections" {
@@ -135,14 +135,14 @@ func TestPauseAndJoinInTheMiddle(t *testing.T) {
 }
 
 func TestEndIsReportedAfterPause(t *testing.T) {
-	var last Event
-	p := Planner{Self: "a", Report: func(e Event) { last = e }}
+	var last RebalanceEvent
+	p := RebalancePlanner{Self: "a", Report: func(e RebalanceEvent) { last = e }}
 	for _, phase := range []struct {
 		clients int
-		want    Event
+		want    RebalanceEvent
 	}{{0, Started}, {100, Finished}} {
 		for tick := range settleTicks {
-			p.Step([]Member{{ID: "a", Clients: 100, Weight: 1}, {ID: "b", Clients: phase.clients, Weight: 1}}, tick > 0, 10)
+			p.Step([]MemberLoad{{ID: "a", Clients: 100, Weight: 1}, {ID: "b", Clients: phase.clients, Weight: 1}}, tick > 0, 10)
 		}
 		if last != phase.want {
 			t.Errorf("got %q, want %q", last, phase.want)
@@ -152,11 +152,11 @@ func TestEndIsReportedAfterPause(t *testing.T) {
 
 // One client may leave by chance, or have been counted twice during its move.
 func TestOneMissingClientDoesNotEndThePlan(t *testing.T) {
-	var last Event
-	p := Planner{Self: "a", Report: func(e Event) { last = e }}
+	var last RebalanceEvent
+	p := RebalancePlanner{Self: "a", Report: func(e RebalanceEvent) { last = e }}
 	a, b, closes := 12, 0, 0
 	for range 600 {
-		for range p.Step([]Member{{ID: "a", Clients: a, Weight: 1}, {ID: "b", Clients: b, Weight: 1}}, true, 5) {
+		for range p.Step([]MemberLoad{{ID: "a", Clients: a, Weight: 1}, {ID: "b", Clients: b, Weight: 1}}, true, 5) {
 			a--
 			if closes++; closes > 1 {
 				b++

@@ -13,7 +13,7 @@ type simulation struct {
 	t        *testing.T
 	rand     *rand.Rand
 	hosts    []*host
-	front    front
+	front    loadBalancer
 	rate     int
 	maxDelay int     // ticks that a client takes to reconnect
 	lossRate float64 // of clients that never do
@@ -21,18 +21,18 @@ type simulation struct {
 	isPaused bool
 
 	now, turn, clients int
-	history            [][]Member
+	history            [][]MemberLoad
 	returning          map[int][]trip // by the tick of their return
 	closes, lastClose  int
 	disturbed          map[int]bool
 }
 
 type host struct {
-	Member
-	planner Planner
+	MemberLoad
+	planner RebalancePlanner
 	clients []int // oldest first
 	lag     int
-	last    Event
+	last    RebalanceEvent
 }
 
 type trip struct {
@@ -40,8 +40,8 @@ type trip struct {
 	from   *host
 }
 
-// A front is a load balancer. It picks the host for a client that was last at from.
-type front func(s *simulation, from *host) *host
+// A loadBalancer is a load balancer. It picks the host for a client that was last at from.
+type loadBalancer func(s *simulation, from *host) *host
 
 func leastConnections(s *simulation, _ *host) *host {
 	open := slices.DeleteFunc(slices.Clone(s.hosts), func(h *host) bool { return h.IsFull })
@@ -53,7 +53,7 @@ func random(s *simulation, _ *host) *host     { return s.hosts[s.rand.IntN(len(s
 func sticky(_ *simulation, from *host) *host  { return from }
 
 // simulate runs test for many seeds, with a host for each count of clients.
-func simulate(t *testing.T, f front, counts []int, test func(*simulation)) {
+func simulate(t *testing.T, f loadBalancer, counts []int, test func(*simulation)) {
 	t.Helper()
 	for seed := range uint64(*seeds) {
 		s := &simulation{t: t, rand: rand.New(rand.NewPCG(seed, 0)), front: f, returning: map[int][]trip{}, disturbed: map[int]bool{}}
@@ -68,8 +68,8 @@ func simulate(t *testing.T, f front, counts []int, test func(*simulation)) {
 }
 
 func (s *simulation) join(clients int) {
-	h := &host{Member: Member{ID: strconv.Itoa(len(s.hosts)), Weight: 1}, lag: s.rand.IntN(3)}
-	h.planner = Planner{Self: h.ID, Report: func(e Event) { h.last = e }}
+	h := &host{MemberLoad: MemberLoad{ID: strconv.Itoa(len(s.hosts)), Weight: 1}, lag: s.rand.IntN(3)}
+	h.planner = RebalancePlanner{Self: h.ID, Report: func(e RebalanceEvent) { h.last = e }}
 	for range clients {
 		s.connect(h)
 	}
@@ -93,15 +93,15 @@ func (s *simulation) run(ticks int) {
 				s.connect(random(s, nil))
 			}
 		}
-		counts := make([]Member, len(s.hosts))
+		counts := make([]MemberLoad, len(s.hosts))
 		for i, h := range s.hosts {
 			h.Clients = len(h.clients)
-			counts[i] = h.Member
+			counts[i] = h.MemberLoad
 		}
 		s.history = append(s.history, counts)
 		for i, h := range s.hosts {
 			if view := slices.Clone(s.history[max(s.now-h.lag, 0)]); s.now >= h.lag && i < len(view) {
-				view[i] = h.Member
+				view[i] = h.MemberLoad
 				s.closeNewest(h, h.planner.Step(view, !s.isPaused, s.rate))
 			}
 		}

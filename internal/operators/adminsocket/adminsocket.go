@@ -18,8 +18,8 @@ import (
 	"github.com/kzfast/kzfast/internal/util/tasks"
 )
 
-// Options is what [Start] needs.
-type Options struct {
+// SocketOptions is what [StartSocket] needs.
+type SocketOptions struct {
 	Config    *conf.Config
 	Server    *admin.Server
 	Log       *slog.Logger
@@ -30,7 +30,7 @@ type Options struct {
 
 // A watcher opens the admin socket and reopens it when it is lost. Its attempts never overlap.
 type watcher struct {
-	Options
+	SocketOptions
 	path string
 
 	socket    *access.Socket // nil until it has been opened
@@ -39,9 +39,9 @@ type watcher struct {
 	hasProbes bool           // serveWithoutFiles has run
 }
 
-// Start returns after the first attempt to open the socket, and watches it from then on.
-func Start(o Options) {
-	k := &watcher{Options: o, path: cmp.Or(o.Config.Gateway.Operators.Socket, access.SocketPath(o.Config.File)), expected: o.Inherited}
+// StartSocket returns after the first attempt to open the socket, and watches it from then on.
+func StartSocket(o SocketOptions) {
+	k := &watcher{SocketOptions: o, path: cmp.Or(o.Config.Gateway.Operators.Socket, access.SocketPath(o.Config.File)), expected: o.Inherited}
 	err := k.open()
 	if err != nil {
 		k.Log.Warn("no admin socket", "err", err, "remedy", "for the commands of kzfast, give the gateway a folder to write to, or name a path in <kz:admin.socket>")
@@ -56,7 +56,7 @@ func (k *watcher) watch(err error) {
 			return
 		}
 		select {
-		case <-coalesce.After(time.Second):
+		case <-coalesce.AfterAligned(time.Second):
 		case <-k.Tasks.Ctx.Done():
 			return
 		}

@@ -22,7 +22,7 @@ func TestTakenAdminSocketIsLogged(t *testing.T) {
 		"no cluster":      {nil, "", "WARN", "its own path"},
 	} {
 		var log strings.Builder
-		k := &watcher{Options: Options{Config: &conf.Config{Cluster: c.cluster}, Log: slog.New(slog.NewTextHandler(&log, nil))}, path: "admin.sock"}
+		k := &watcher{SocketOptions: SocketOptions{Config: &conf.Config{Cluster: c.cluster}, Log: slog.New(slog.NewTextHandler(&log, nil))}, path: "admin.sock"}
 		k.Config.Gateway.Operators.Socket = c.socket
 		k.logTaken()
 		if line := log.String(); !strings.Contains(line, "level="+c.level) || !strings.Contains(line, c.remedy) {

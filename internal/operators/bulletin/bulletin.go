@@ -19,8 +19,8 @@ type Bulletin struct {
 	Stopping time.Time // when the shutdown began; zero before
 }
 
-// New returns the bulletin of a member.
-func New(cfg *conf.Config, r *report.Reporter, member string) *Bulletin {
+// NewBulletin returns the bulletin of a member.
+func NewBulletin(cfg *conf.Config, r *report.Reporter, member string) *Bulletin {
 	return &Bulletin{cfg: cfg, report: r, member: member}
 }
 

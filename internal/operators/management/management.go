@@ -77,11 +77,11 @@ func (m *Server) Serve(o admin.Options, calls net.Listener) error {
 // StartSocket opens the admin socket. After an upgrade it waits only briefly, so that a slow file system cannot delay the
 // services.
 func (m *Server) StartSocket() {
-	o := adminsocket.Options{Config: m.o.Config, Server: m.API, Log: m.o.Log, Tasks: m.o.Tasks, Missing: m.o.Missing, Inherited: m.hadSocket}
+	o := adminsocket.SocketOptions{Config: m.o.Config, Server: m.API, Log: m.o.Log, Tasks: m.o.Tasks, Missing: m.o.Missing, Inherited: m.hadSocket}
 	if m.o.Upgraded {
-		missing.Await(missing.Go(func() { adminsocket.Start(o) }))
+		missing.Await(missing.Go(func() { adminsocket.StartSocket(o) }))
 	} else {
-		adminsocket.Start(o)
+		adminsocket.StartSocket(o)
 	}
 }
 

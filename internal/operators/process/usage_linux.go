@@ -25,7 +25,7 @@ func openFiles() (n int, ok bool) {
 // residentMemory returns the resident set size in bytes.
 func residentMemory() uint64 {
 	var total, resident uint64 // The kernel reports both in pages.
-	text, _ := pseudofile.Read("/proc/self/statm", make([]byte, 128))
+	text, _ := pseudofile.ReadPseudo("/proc/self/statm", make([]byte, 128))
 	_, _ = fmt.Sscan(string(text), &total, &resident)
 	return resident * uint64(os.Getpagesize())
 }

@@ -38,8 +38,8 @@ type Index interface {
 	ConfigByPreviousName(name string) *conf.Service
 }
 
-// New returns the catalog of the given services, whose routes must all have been built.
-func New(list []*Service, index Index) *Catalog {
+// NewCatalog returns the catalog of the given services, whose routes must all have been built.
+func NewCatalog(list []*Service, index Index) *Catalog {
 	l := &Catalog{list: list, index: index, byConf: make(map[*conf.Service]*Service)}
 	for _, s := range list {
 		l.byConf[s.Config] = s

@@ -16,8 +16,8 @@ import (
 	"github.com/kzfast/kzfast/internal/session/websocket"
 )
 
-// Options holds the new configuration and the components built from it, to which a [Migration] moves sessions.
-type Options struct {
+// MigrationOptions holds the new configuration and the components built from it, to which a [Migration] moves sessions.
+type MigrationOptions struct {
 	Config    *conf.Config
 	Log       *slog.Logger
 	Services  *catalog.Catalog
@@ -29,8 +29,8 @@ type Options struct {
 	Latest func() *Migration
 }
 
-// New returns a Migration that moves open sessions to the services in o.
-func New(o Options) *Migration { return &Migration{o: o} }
+// NewMigration returns a Migration that moves open sessions to the services in o.
+func NewMigration(o MigrationOptions) *Migration { return &Migration{o: o} }
 
 // A RetiredRoute describes a route that a reload has replaced, with the rules under which its clients were admitted.
 type RetiredRoute struct {
@@ -51,7 +51,7 @@ func RetiredRoutes(all []wire.Route, realms map[string]*wire.Realm) (list []*Ret
 // A Migration moves open sessions to the services of a new configuration after a reload, and closes those that its
 // access rules reject. Each connection keeps its event loop and its backend.
 type Migration struct {
-	o Options
+	o MigrationOptions
 
 	mu         sync.Mutex // mu serializes additions to the successors cache, which event loops fill on demand.
 	realms     map[string]*wire.Realm

@@ -83,9 +83,9 @@ func readState(b []byte, release string) (*wire.State, error) {
 	return s, nil
 }
 
-// Read decodes a whole snapshot. It changes no socket, so the upgrade can still be rolled back if it fails. release is
+// ReadSnapshot decodes a whole snapshot. It changes no socket, so the upgrade can still be rolled back if it fails. release is
 // this program's version, for error messages.
-func Read(b []byte, release string, p *panics.Catcher) (*Snapshot, error) {
+func ReadSnapshot(b []byte, release string, p *panics.Catcher) (*Snapshot, error) {
 	read, err := readState(b, release)
 	if err != nil {
 		return nil, err

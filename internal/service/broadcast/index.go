@@ -76,7 +76,7 @@ func (r *feedIndex) restart() {
 
 // startTrack starts a new track at message first. at is in Unix ms.
 func (r *feedIndex) startTrack(first uint64, at int64) {
-	r.track = position.New(position.Options{Skew: r.o.Skew, Ignore: r.o.Ignore}, first, at)
+	r.track = position.NewTrack(position.CursorOptions{Skew: r.o.Skew, Ignore: r.o.Ignore}, first, at)
 }
 
 // assignIDs sets the positions of the messages in m. The caller holds mu.
@@ -124,7 +124,7 @@ func (r *feedIndex) idOf(number uint64) string {
 
 // A cursor is the position that a reconnecting client sends.
 type cursor struct {
-	id    position.ID
+	id    position.Cursor
 	name  string
 	count int    // messages received after id
 	hash  uint32 // hash of those messages
@@ -134,7 +134,7 @@ type cursor struct {
 func parseCursor(since []byte, now int64) (c cursor, ok bool) {
 	name, more, hasCount := strings.Cut(string(since), ".")
 	c.name = name
-	c.id, ok = position.Parse([]byte(name), now)
+	c.id, ok = position.ParseCursor([]byte(name), now)
 	if !ok || !hasCount {
 		return c, ok
 	}
@@ -146,7 +146,7 @@ func parseCursor(since []byte, now int64) (c cursor, ok bool) {
 }
 
 // find returns the sequence number of the last message that the client received. read returns a buffered payload.
-func (r *feedIndex) find(c *cursor, now int64, read func(number uint64) ([]byte, bool)) (number uint64, v position.Verdict) {
+func (r *feedIndex) find(c *cursor, now int64, read func(number uint64) ([]byte, bool)) (number uint64, v position.CursorVerdict) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	number, v = r.track.Find(c.id, now)

@@ -153,7 +153,7 @@ type Handler struct {
 	injected   *headers.Forwarding // injected has the headers that use-forwarded inject adds, minus those that Options.Request overrides.
 	special    headers.NameFilter  // special matches the request headers that need processing; see specialNames.
 	pools      []*idlePool         // pools is indexed by event loop; see poolOf.
-	idleBudget *idle.Budget        // idleBudget enforces Options.KeepAliveConnections. It is nil if that is 0.
+	idleBudget *idle.IdleBudget    // idleBudget enforces Options.KeepAliveConnections. It is nil if that is 0.
 	backends   []backend           // backends is indexed like Options.Targets.
 	accepts    []*acceptHandler    // There is one for each accept URI.
 	upstreams  *upstream.Pool

@@ -4,7 +4,7 @@
 // It runs on the event loops. The request's path and query can be appended to the location. The request affects the
 // host only where the location has an asterisk.
 //
-//	h, err := httpredirect.New(httpredirect.Options{Location: "https://www.example.com/"})
+//	h, err := httpredirect.NewRedirect(httpredirect.RedirectOptions{Location: "https://www.example.com/"})
 package httpredirect
 
 import (
@@ -20,8 +20,8 @@ import (
 	"github.com/kzfast/kzfast/internal/session/httpsite"
 )
 
-// Options describe the redirect.
-type Options struct {
+// RedirectOptions describe the redirect.
+type RedirectOptions struct {
 	// Location is the URI reference clients are sent to, required and copied
 	// as it is.
 	Location string
@@ -43,9 +43,9 @@ type Options struct {
 	CacheControl string
 }
 
-// A Handler redirects all methods and paths. It is immutable and
+// A Redirect redirects all methods and paths. It is immutable and
 // safe for any goroutine.
-type Handler struct {
+type Redirect struct {
 	fields   []http1.Field // Location is the last
 	target   *target       // nil unless the path is kept
 	domain   string        // the domain of the accept URI's wildcard; "" unless the location has a wildcard too
@@ -55,9 +55,9 @@ type Handler struct {
 	withBody *httpadapter.Adapter // discards a request body before the response
 }
 
-// New checks o and returns its handler. The error names the faulty option.
-func New(o Options) (*Handler, error) {
-	h, cacheControl := &Handler{status: o.Status, reason: httpadapter.ReasonPhrase(o.Status)}, strings.TrimSpace(o.CacheControl)
+// NewRedirect checks o and returns its handler. The error names the faulty option.
+func NewRedirect(o RedirectOptions) (*Redirect, error) {
+	h, cacheControl := &Redirect{status: o.Status, reason: httpadapter.ReasonPhrase(o.Status)}, strings.TrimSpace(o.CacheControl)
 	if h.status < 300 || h.status > 399 {
 		return nil, fmt.Errorf("httpredirect: status-code %d: must be 300 to 399", h.status)
 	}
@@ -93,7 +93,7 @@ var (
 )
 
 // location returns where a request is redirected to. It is nil if the wildcard does not match authority.
-func (h *Handler) location(authority, path, query []byte) []byte {
+func (h *Redirect) location(authority, path, query []byte) []byte {
 	to := h.fields[len(h.fields)-1].Value
 	if h.target != nil {
 		to = h.target.location(path, query)
@@ -119,7 +119,7 @@ func printable(s string) bool {
 }
 
 // Serve implements [httpsite.Handler].
-func (h *Handler) Serve(rc httpsite.RequestContext) httpsite.RequestHandler {
+func (h *Redirect) Serve(rc httpsite.RequestContext) httpsite.RequestHandler {
 	r := rc.Request().Head
 	if r.HasBody() {
 		return h.withBody.Serve(rc)
@@ -140,7 +140,7 @@ func (h *Handler) Serve(rc httpsite.RequestContext) httpsite.RequestHandler {
 }
 
 // ServeHTTP redirects a request that has a body. Visit handles all others directly.
-func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+func (h *Redirect) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	to := h.location([]byte(r.Host), []byte(r.URL.RawPath), []byte(r.URL.RawQuery))
 	if to == nil {
 		w.WriteHeader(http.StatusBadRequest)

@@ -49,7 +49,7 @@ func FuzzLocationStaysOnItsHost(f *testing.F) {
 }
 
 func TestAsteriskKeepsTheHost(t *testing.T) {
-	h, err := New(Options{Location: "https://*:8443/", Status: 308, KeepPath: true, Accept: "/", Host: "0.0.0.0"})
+	h, err := NewRedirect(RedirectOptions{Location: "https://*:8443/", Status: 308, KeepPath: true, Accept: "/", Host: "0.0.0.0"})
 	if err != nil {
 		t.Fatal(err)
 	}

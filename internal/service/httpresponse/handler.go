@@ -3,7 +3,7 @@
 //
 // It runs on the event loops, and never reads a request body or echoes any part of a request.
 //
-//	handler := httpresponse.New(503, "text/html", page)
+//	handler := httpresponse.NewResponse(503, "text/html", page)
 package httpresponse
 
 import (
@@ -13,18 +13,18 @@ import (
 	"github.com/kzfast/kzfast/internal/session/httpsite"
 )
 
-// A Handler gives all methods and paths the same response. It is immutable and safe for any goroutine.
-type Handler struct {
+// A Response gives all methods and paths the same response. It is immutable and safe for any goroutine.
+type Response struct {
 	status int
 	reason string
 	fields []http1.Field
 	body   []byte
 }
 
-// New returns a Site that responds with status, from 200 to 599, and body, which it retains. An empty contentType omits
+// NewResponse returns a Site that responds with status, from 200 to 599, and body, which it retains. An empty contentType omits
 // that header.
-func New(status int, contentType string, body []byte) *Handler {
-	s := &Handler{status: status, reason: http.StatusText(status), body: body}
+func NewResponse(status int, contentType string, body []byte) *Response {
+	s := &Response{status: status, reason: http.StatusText(status), body: body}
 	if contentType != "" {
 		s.fields = []http1.Field{{Name: []byte("Content-Type"), Value: []byte(contentType)}}
 	}
@@ -32,7 +32,7 @@ func New(status int, contentType string, body []byte) *Handler {
 }
 
 // Serve implements [httpsite.Handler].
-func (s *Handler) Serve(rc httpsite.RequestContext) httpsite.RequestHandler {
+func (s *Response) Serve(rc httpsite.RequestContext) httpsite.RequestHandler {
 	r := rc.Reply()
 	r.Status, r.Reason, r.Fields, r.Body = s.status, s.reason, append(r.Fields, s.fields...), s.body
 	return nil

@@ -56,7 +56,7 @@ func (p *pair) noteClosed() {
 	if p.awaitsReset() { // Writing the reply has run into the client's reset.
 		p.lease.Admission().RecordWastedReply()
 	}
-	if p.early != nil && p.isQueuedStream() && !p.hasGivenUp && p.silence() >= overload.MaxDelay {
+	if p.early != nil && p.isQueuedStream() && !p.hasGivenUp && p.silence() >= overload.MaxQueueDelay {
 		p.hasGivenUp = p.lease.Admission().ClientClosed()
 	}
 }

@@ -43,7 +43,7 @@ func TestWhichDotfilesGetANote(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			www := filepath.Join(t.TempDir(), "www")
 			writeFiles(t, www, strings.Fields(c.files)...)
-			wantNote(t, Find(load(t, t.TempDir(), conf.Options{Defaults: c.defaults}, directory("h/", www, c.properties))), c.want)
+			wantNote(t, FindBypasses(load(t, t.TempDir(), conf.Options{Defaults: c.defaults}, directory("h/", www, c.properties))), c.want)
 		})
 	}
 }
@@ -53,8 +53,8 @@ func TestDotfileThatLinksOutside(t *testing.T) {
 	dir, www := t.TempDir(), t.TempDir()
 	symlink(t, filepath.Join(dir, "users.xml"), filepath.Join(www, ".env"))
 	symlink(t, www, filepath.Join(www, "loop"))
-	wantNote(t, Find(load(t, dir, conf.Options{}, directory("h/", www, ""))), "")
-	wantNote(t, Find(load(t, dir, conf.Options{}, directory("h/", www, "<kz:symbolic-links>follow</kz:symbolic-links>"))), "/.env")
+	wantNote(t, FindBypasses(load(t, dir, conf.Options{}, directory("h/", www, ""))), "")
+	wantNote(t, FindBypasses(load(t, dir, conf.Options{}, directory("h/", www, "<kz:symbolic-links>follow</kz:symbolic-links>"))), "/.env")
 }
 
 func TestLargeDirectoryIsReadInPart(t *testing.T) {
@@ -87,6 +87,6 @@ func TestNestedDirectories(t *testing.T) {
 		"www/.private": "", "www2": "", ".": "",
 	} {
 		public, protected := directory("h/", dir+"/www", ""), directory("h/staff/", dir+"/"+folder, "")+needs("*")
-		t.Run(folder, func(t *testing.T) { wantNote(t, Find(load(t, dir, o, public, protected)), want) })
+		t.Run(folder, func(t *testing.T) { wantNote(t, FindBypasses(load(t, dir, o, public, protected)), want) })
 	}
 }

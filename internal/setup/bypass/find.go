@@ -17,9 +17,9 @@ const (
 	maxComparisons = 500_000
 )
 
-// Find returns a note for each URL that bypasses an access rule, and for each directory that serves dotfiles only by
+// FindBypasses returns a note for each URL that bypasses an access rule, and for each directory that serves dotfiles only by
 // default. A note has the form of those of [conf.Config.Notes].
-func Find(cfg *conf.Config) []string {
+func FindBypasses(cfg *conf.Config) []string {
 	table := newRouteTable(cfg)
 	return append(newSearch(cfg, table).run(), findDotfiles(cfg, table)...)
 }

@@ -115,7 +115,9 @@ func TestWhichAcceptsBypassARule(t *testing.T) {
 		}, "/api/admin/"},
 		"resumable WebSockets, once": {[]string{api("<properties><kz:client.grace>30 s</kz:client.grace></properties>"), admin(anyUser)}, "/api/admin/"},
 	} {
-		t.Run(name, func(t *testing.T) { wantNote(t, Find(load(t, t.TempDir(), conf.Options{}, c.services...)), c.want) })
+		t.Run(name, func(t *testing.T) {
+			wantNote(t, FindBypasses(load(t, t.TempDir(), conf.Options{}, c.services...)), c.want)
+		})
 	}
 }
 
@@ -162,7 +164,7 @@ func TestSearchSaysThatItGaveUp(t *testing.T) {
 		n := fmt.Sprint(i)
 		services = append(services, proxy("h"+n+"/", "app:1/"), response("h"+n+"/a/", 403), proxy("staff/"+n+"/", "app:1/a/"+n+"/", needs("*")))
 	}
-	wantNote(t, Find(load(t, t.TempDir(), conf.Options{}, services...)), "too many accepts")
+	wantNote(t, FindBypasses(load(t, t.TempDir(), conf.Options{}, services...)), "too many accepts")
 }
 
 var configurationBlock = regexp.MustCompile("(?ms)^```xml[^\n]*\n(<gateway-config.*?)^```$")
@@ -177,7 +179,7 @@ func TestManualGetsNoNotes(t *testing.T) {
 				// Those that need certificates or parameters do not load here.
 				if cfg, _ := conf.Parse(filepath.Join(dir, filepath.Base(page)), m[1], conf.Options{}); cfg != nil {
 					loaded++
-					wantNote(t, Find(cfg), "")
+					wantNote(t, FindBypasses(cfg), "")
 				}
 			}
 		}

@@ -1,7 +1,7 @@
 // Package capacity checks whether a host can hold a number of clients, and says what to set if it cannot.
 // It only reads, and needs no running gateway.
 //
-//	for _, r := range capacity.ThisHost().Check(capacity.Load{Clients: 500_000}) { ... }
+//	for _, r := range capacity.ThisHost().Check(capacity.PlannedLoad{Clients: 500_000}) { ... }
 package capacity
 
 import (
@@ -18,16 +18,16 @@ import (
 	"github.com/kzfast/kzfast/internal/memory"
 )
 
-// A Load is the number and kind of clients that one member is planned to hold.
-type Load struct {
+// A PlannedLoad is the number and kind of clients that one member is planned to hold.
+type PlannedLoad struct {
 	Clients int64
 	memory.Client
 }
 
-func (l Load) sockets() int64 { return l.Clients * l.Sockets() }
+func (l PlannedLoad) sockets() int64 { return l.Clients * l.Sockets() }
 
-// A Host has the limits that are checked.
-type Host struct {
+// A HostLimits has the limits that are checked.
+type HostLimits struct {
 	Sysctl    fs.FS // Sysctl is laid out like /proc/sys.
 	OpenFiles int64 // OpenFiles is the hard limit on open files, or 0 if unknown.
 	InShell   bool  // There is no systemd unit, so OpenFiles is the limit of this process.
@@ -36,9 +36,9 @@ type Host struct {
 }
 
 // ThisHost returns the limits of the systemd unit kzfast or, if there is no such unit, those of this process.
-func ThisHost() Host {
+func ThisHost() HostLimits {
 	meter, _ := memory.NewMeter() // Without cgroups, the meter still knows the machine's memory.
-	h := Host{Sysctl: os.DirFS("/proc/sys"), OpenFiles: openFilesLimit(), InShell: true, Memory: meter.Limit(), PageBytes: int64(os.Getpagesize())}
+	h := HostLimits{Sysctl: os.DirFS("/proc/sys"), OpenFiles: openFilesLimit(), InShell: true, Memory: meter.Limit(), PageBytes: int64(os.Getpagesize())}
 	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
 	defer cancel()
 	properties, _ := exec.CommandContext(ctx, "systemctl", "show", "kzfast", "--property=LoadState,LimitNOFILE,MemoryMax").Output() // The output is empty without systemd.
@@ -46,7 +46,7 @@ func ThisHost() Host {
 }
 
 // withUnit returns h with the limits in the output of systemctl show, if that describes an existing unit.
-func (h Host) withUnit(properties string) Host {
+func (h HostLimits) withUnit(properties string) HostLimits {
 	if !strings.Contains(properties, "LoadState=loaded") {
 		return h
 	}
@@ -64,42 +64,42 @@ func (h Host) withUnit(properties string) Host {
 	return h
 }
 
-// A Verdict says whether a limit suffices.
-type Verdict int
+// A CapacityVerdict says whether a limit suffices.
+type CapacityVerdict int
 
 // These are the results of comparing a limit with the need.
 const (
-	Enough    Verdict = iota
-	Undecided         // The limit cannot be read, or the result depends on the configuration.
+	Enough    CapacityVerdict = iota
+	Undecided                 // The limit cannot be read, or the result depends on the configuration.
 	TooLow
 )
 
-// A Place tells the operator where to apply a setting.
-type Place string
+// A Platform tells the operator where to apply a setting.
+type Platform string
 
 // The places are listed in the order in which their settings must be applied.
 const (
-	Sysctl        Place = "In /etc/sysctl.d/90-kzfast.conf, then run 'sysctl --system'"
-	Unit          Place = "Under [Service] in 'systemctl edit kzfast', then restart the member"
-	Shell         Place = "As root in the shell that starts the member, or as the limit nofile of its container"
-	Configuration Place = "In the <connect-options> of the service"
+	Sysctl        Platform = "In /etc/sysctl.d/90-kzfast.conf, then run 'sysctl --system'"
+	Unit          Platform = "Under [Service] in 'systemctl edit kzfast', then restart the member"
+	Shell         Platform = "As root in the shell that starts the member, or as the limit nofile of its container"
+	Configuration Platform = "In the <connect-options> of the service"
 )
 
-// Places lists all places in order.
-func Places() []Place { return []Place{Sysctl, Unit, Shell, Configuration} }
+// Platforms lists all places in order.
+func Platforms() []Platform { return []Platform{Sysctl, Unit, Shell, Configuration} }
 
-// A Result is the outcome of one check.
-type Result struct {
+// A CapacityResult is the outcome of one check.
+type CapacityResult struct {
 	Check   string
-	Verdict Verdict
+	Verdict CapacityVerdict
 	Text    string
-	Place   Place  // Place is where to put Line.
-	Line    string // Line is the setting that raises the limit, or "" if none is needed or none helps.
+	Place   Platform // Place is where to put Line.
+	Line    string   // Line is the setting that raises the limit, or "" if none is needed or none helps.
 }
 
 // Check compares each limit of h with what l needs.
-func (h Host) Check(l Load) []Result {
-	return []Result{
+func (h HostLimits) Check(l PlannedLoad) []CapacityResult {
+	return []CapacityResult{
 		h.checkOpenFiles(l),
 		h.checkSysctl("nr_open", "fs.nr_open", filesFor(l), "files for a process"),
 		h.checkSysctl("file-max", "fs.file-max", filesFor(l), "files for the host"),
@@ -112,7 +112,7 @@ func (h Host) Check(l Load) []Result {
 }
 
 // numbers returns the values of a sysctl; nil unless it exists and has n of them.
-func (h Host) numbers(name string, n int) (values []int64) {
+func (h HostLimits) numbers(name string, n int) (values []int64) {
 	text, _ := fs.ReadFile(h.Sysctl, strings.ReplaceAll(name, ".", "/"))
 	for word := range strings.FieldsSeq(string(text)) {
 		v, err := strconv.ParseUint(word, 10, 64)
@@ -128,16 +128,16 @@ func (h Host) numbers(name string, n int) (values []int64) {
 }
 
 // compare returns the result of checking the limit have against need. If it is too low, the result recommends line.
-func compare(check string, have, need int64, unit string, place Place, line string) Result {
-	r := Result{Check: check, Text: fmt.Sprintf("needs %d %s; the limit is %d", need, unit, have)}
+func compare(check string, have, need int64, unit string, place Platform, line string) CapacityResult {
+	r := CapacityResult{Check: check, Text: fmt.Sprintf("needs %d %s; the limit is %d", need, unit, have)}
 	if have < need {
 		r.Verdict, r.Place, r.Line = TooLow, place, line
 	}
 	return r
 }
 
-func unreadable(check, what string) Result {
-	return Result{Check: check, Verdict: Undecided, Text: "not checked: " + what + " cannot be read here"}
+func unreadable(check, what string) CapacityResult {
+	return CapacityResult{Check: check, Verdict: Undecided, Text: "not checked: " + what + " cannot be read here"}
 }
 
 func divideUp(a, b int64) int64 { return (a + b - 1) / b }

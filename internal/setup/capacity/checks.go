@@ -10,9 +10,9 @@ import (
 
 // filesFor returns the open file limit that l needs. A member uses at most 80% of the limit for connections. The other
 // limits that count sockets get the same margin.
-func filesFor(l Load) int64 { return divideUp(l.sockets(), 8) * 10 }
+func filesFor(l PlannedLoad) int64 { return divideUp(l.sockets(), 8) * 10 }
 
-func (h Host) checkOpenFiles(l Load) Result {
+func (h HostLimits) checkOpenFiles(l PlannedLoad) CapacityResult {
 	if h.OpenFiles == 0 {
 		return unreadable("open files", "the limit")
 	}
@@ -25,7 +25,7 @@ func (h Host) checkOpenFiles(l Load) Result {
 	return r
 }
 
-func (h Host) checkSysctl(check, name string, need int64, unit string) Result {
+func (h HostLimits) checkSysctl(check, name string, need int64, unit string) CapacityResult {
 	have := h.numbers(name, 1)
 	if have == nil {
 		return unreadable(check, name)
@@ -35,7 +35,7 @@ func (h Host) checkSysctl(check, name string, need int64, unit string) Result {
 
 // checkTCPMemory checks that tcp_mem allows one page per socket before the kernel shrinks buffers. One small message to
 // every client takes that much.
-func (h Host) checkTCPMemory(l Load) Result {
+func (h HostLimits) checkTCPMemory(l PlannedLoad) CapacityResult {
 	const name = "net.ipv4.tcp_mem"
 	have := h.numbers(name, 3)
 	if have == nil {
@@ -46,10 +46,10 @@ func (h Host) checkTCPMemory(l Load) Result {
 	return compare("tcp_mem", have[1], need, fmt.Sprintf("pages (%d MiB) of socket buffers", divideUp(need*h.PageBytes, 1<<20)), Sysctl, line)
 }
 
-func (h Host) checkConntrack(l Load) Result {
+func (h HostLimits) checkConntrack(l PlannedLoad) CapacityResult {
 	const name = "net.netfilter.nf_conntrack_max"
 	if h.numbers(name, 1) == nil && h.numbers("fs.nr_open", 1) != nil {
-		return Result{Check: "conntrack", Text: "the kernel tracks no connections"}
+		return CapacityResult{Check: "conntrack", Text: "the kernel tracks no connections"}
 	}
 	return h.checkSysctl("conntrack", name, filesFor(l), "entries")
 }
@@ -59,10 +59,10 @@ const lowestPort, highestPort = 10240, 65535
 
 // checkPorts checks that there are enough ephemeral ports for proxied clients. It assumes one backend address; each
 // further pair of source and backend address has its own ports.
-func (h Host) checkPorts(l Load) Result {
+func (h HostLimits) checkPorts(l PlannedLoad) CapacityResult {
 	const name = "net.ipv4.ip_local_port_range"
 	if !l.Proxied {
-		return Result{Check: "ports", Text: "clients that are not proxied need no ephemeral port"}
+		return CapacityResult{Check: "ports", Text: "clients that are not proxied need no ephemeral port"}
 	}
 	ports := h.numbers(name, 2)
 	if ports == nil {
@@ -84,7 +84,7 @@ func (h Host) checkPorts(l Load) Result {
 
 // usablePortsPercent returns the percentage of the port range at which the alarm ports_scarce is raised. Before Linux
 // 6.8, connecting is slow beyond half of the range.
-func (h Host) usablePortsPercent() int64 {
+func (h HostLimits) usablePortsPercent() int64 {
 	release, _ := fs.ReadFile(h.Sysctl, "kernel/osrelease")
 	var major, minor int
 	if _, err := fmt.Sscanf(strings.TrimSpace(string(release)), "%d.%d", &major, &minor); err == nil && (major > 6 || major == 6 && minor >= 8) {
@@ -93,7 +93,7 @@ func (h Host) usablePortsPercent() int64 {
 	return 40
 }
 
-func (h Host) checkMemory(l Load) Result {
+func (h HostLimits) checkMemory(l PlannedLoad) CapacityResult {
 	if h.Memory == 0 {
 		return unreadable("memory", "its size")
 	}

@@ -56,7 +56,7 @@ func checkFiles(files []string, o conf.Options, here bool, build Builder, change
 			all = append(all, append(host, predictOpening(f, cfg)...).OnThisHost(most)...)
 			all = append(all, unreadable...)
 			all = append(all, secretFiles(cfg)...)
-			all = append(all, secretfiles.LinkWarnings(cfg)...)
+			all = append(all, secretfiles.SecretLinkWarnings(cfg)...)
 			directories := cfg.CheckDirectories()
 			all = append(all, directories...)
 			if here {

@@ -10,5 +10,5 @@ import (
 // Notes returns the warnings that the log, 'kzfast check' and 'kzfast doctor' show, and that change neither a count nor
 // an exit status. It reads the directories that cfg serves.
 func Notes(cfg *conf.Config) []string {
-	return slices.Concat(cfg.Notes(), cfg.HostNotes(conf.SystemResolver{}), bypass.Find(cfg))
+	return slices.Concat(cfg.Notes(), cfg.HostNotes(conf.SystemResolver{}), bypass.FindBypasses(cfg))
 }

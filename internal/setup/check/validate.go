@@ -35,7 +35,7 @@ func validate(file string, o conf.Options) (cfg *conf.Config, own, host conf.Dia
 	}
 	names := conf.Remembered(conf.SystemResolver{})
 	anywhere, here := cfg.CheckListeners(names)
-	own = slices.Concat(own, anywhere, filesAsDirectories(cfg), secretfiles.Warnings(cfg))
+	own = slices.Concat(own, anywhere, filesAsDirectories(cfg), secretfiles.SecretWarnings(cfg))
 	return cfg, own.Distinct(), append(cfg.CheckHost(names), here...).Distinct()
 }
 

@@ -158,7 +158,7 @@ func (p *Plan) behindAt(host, port string) bool {
 	for _, b := range p.routes {
 		for _, connect := range b.Connects() {
 			u, err := conf.ParseURI(connect)
-			if err == nil && strconv.Itoa(u.Port) == port && (u.Host == host || local(u.Host) && local(host)) {
+			if err == nil && strconv.Itoa(u.Port) == port && (u.Host == host || isLocal(u.Host) && isLocal(host)) {
 				return true
 			}
 		}

@@ -111,7 +111,7 @@ func (p *Plan) parseFront(answer string) (f front, err error) {
 		f.Secure = true
 	case "ws", "http":
 	case "":
-		f.Secure = !local(f.Host) && !wildcard(f.Host)
+		f.Secure = !isLocal(f.Host) && !wildcard(f.Host)
 	default:
 		return f, fmt.Errorf("%s: use ws or wss for WebSockets, and http or https for pages", answer)
 	}
@@ -177,8 +177,8 @@ func usualPort(secure bool) string {
 	return "80"
 }
 
-// local reports whether host is localhost or a loopback address.
-func local(host string) bool {
+// isLocal reports whether host is localhost or a loopback address.
+func isLocal(host string) bool {
 	ip, err := netip.ParseAddr(host)
 	return host == "localhost" || err == nil && ip.IsLoopback()
 }

@@ -126,12 +126,12 @@ func (p *Plan) checkMembers(hosts []string) error {
 func isDNSName(host string) bool {
 	_, err := netip.ParseAddr(host)
 	foreign := func(r rune) bool { return !strings.ContainsRune("abcdefghijklmnopqrstuvwxyz0123456789.-_", r) }
-	return err != nil && !local(host) && !strings.ContainsFunc(host, foreign) && strings.Trim(host, "0123456789.") != "" &&
+	return err != nil && !isLocal(host) && !strings.ContainsFunc(host, foreign) && strings.Trim(host, "0123456789.") != "" &&
 		conf.CheckAccept("ws://"+host) == nil
 }
 
 func allLocal(hosts []string) bool {
-	return !slices.ContainsFunc(hosts, func(h string) bool { return !local(strings.Trim(h, "[]")) })
+	return !slices.ContainsFunc(hosts, func(h string) bool { return !isLocal(strings.Trim(h, "[]")) })
 }
 
 // Clustered reports whether the gateway is a member of a cluster.

@@ -57,7 +57,7 @@ func originOf(text string) (site string, ok bool) {
 		text = "https://" + text
 	}
 	u, err := url.Parse(text)
-	if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.User != nil || !strings.Contains(u.Hostname(), ".") && !local(u.Hostname()) {
+	if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.User != nil || !strings.Contains(u.Hostname(), ".") && !isLocal(u.Hostname()) {
 		return "", false
 	}
 	return u.Scheme + "://" + u.Host, true

@@ -14,15 +14,15 @@ import (
 	"github.com/kzfast/kzfast/internal/certs"
 )
 
-// A List has the secret files of one configuration. Its methods read the disk, and are safe for any goroutine.
-type List struct {
+// A SecretFiles has the secret files of one configuration. Its methods read the disk, and are safe for any goroutine.
+type SecretFiles struct {
 	named       map[string]conf.SecretFile // by path
 	acmeFolders []string
 }
 
-// Of returns the list of cfg. It reads nothing.
-func Of(cfg *conf.Config) *List {
-	l := &List{named: make(map[string]conf.SecretFile)}
+// SecretFilesOf returns the list of cfg. It reads nothing.
+func SecretFilesOf(cfg *conf.Config) *SecretFiles {
+	l := &SecretFiles{named: make(map[string]conf.SecretFile)}
 	for _, f := range cfg.SecretFiles() {
 		if known, ok := l.named[f.Path]; !ok || known.IsCertificate {
 			l.named[f.Path] = f
@@ -35,7 +35,7 @@ func Of(cfg *conf.Config) *List {
 }
 
 // Candidates returns the sorted paths of the files that may be secret now. Some may not exist.
-func (l *List) Candidates() []string {
+func (l *SecretFiles) Candidates() []string {
 	var paths []string
 	for path := range l.named {
 		paths = append(paths, path)
@@ -55,7 +55,7 @@ func (l *List) Candidates() []string {
 
 // IsSecret reports whether a candidate is secret. The answer holds until the file changes. If that depends on content that
 // cannot be read, it returns true and the error.
-func (l *List) IsSecret(path string) (bool, error) {
+func (l *SecretFiles) IsSecret(path string) (bool, error) {
 	f, isNamed := l.named[path]
 	if isNamed && !f.IsCertificate {
 		return true, nil
@@ -65,10 +65,10 @@ func (l *List) IsSecret(path string) (bool, error) {
 }
 
 // AnyBelow reports whether dir has a secret, or will have one when a certificate is obtained.
-func (l *List) AnyBelow(dir string) bool { return len(l.below(dir)) > 0 }
+func (l *SecretFiles) AnyBelow(dir string) bool { return len(l.below(dir)) > 0 }
 
 // below returns the secret files and ACME folders that are in dir.
-func (l *List) below(dir string) (paths []string) {
+func (l *SecretFiles) below(dir string) (paths []string) {
 	for _, folder := range l.acmeFolders {
 		if isBelow(dir, folder) {
 			return append(l.namedBelow(dir), folder)
@@ -80,7 +80,7 @@ func (l *List) below(dir string) (paths []string) {
 	return l.namedBelow(dir)
 }
 
-func (l *List) namedBelow(dir string) (paths []string) {
+func (l *SecretFiles) namedBelow(dir string) (paths []string) {
 	for path := range l.named {
 		if !isBelow(dir, path) {
 			continue

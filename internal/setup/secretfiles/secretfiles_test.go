@@ -12,12 +12,12 @@ import (
 )
 
 const (
-	certificate = "-----BEGIN CERTIFICATE-----\n"
-	privateKey  = "-----BEGIN PRIVATE KEY-----\n"
+	certificatePEM = "-----BEGIN CERTIFICATE-----\n"
+	privateKey     = "-----BEGIN PRIVATE KEY-----\n"
 )
 
-// load writes the files, and loads gateway.xml, in which {dir} is their directory.
-func load(t *testing.T, files map[string]string) (cfg *conf.Config, dir string) {
+// loadFiles writes the files, and loads gateway.xml, in which {dir} is their directory.
+func loadFiles(t *testing.T, files map[string]string) (cfg *conf.Config, dir string) {
 	t.Helper()
 	dir = t.TempDir()
 	for name, text := range files {
@@ -70,17 +70,17 @@ func TestEveryKindOfSecretIsListed(t *testing.T) {
 		"users.xml":   "<jaas-config><user><name>joe</name><password>welcome</password></user></jaas-config>",
 		"cluster.key": key, "affinity.key": key, "cookie.key": key, "tunnel.key": key,
 		"keystore.db": "x", "keystore.pw": "x", "truststore.pw": "x", "tokens": "x", "eab.key": "x", "dns.sh": "x",
-		"a.key": privateKey, "with-key.crt": certificate + privateKey, "both.pem": certificate + privateKey,
+		"a.key": privateKey, "with-key.crt": certificatePEM + privateKey, "both.pem": certificatePEM + privateKey,
 		"certificates/ca/host/host.key": privateKey, "certificates/ca/host/host.key.new": privateKey, "acme/ca/users/me/me.key": privateKey,
 	}
 	files := map[string]string{
-		"body.txt": "x", "trusted.pem": certificate, "ca.pem": certificate, "a.crt": certificate, "certificates/ca/host/host.crt": certificate,
+		"body.txt": "x", "trusted.pem": certificatePEM, "ca.pem": certificatePEM, "a.crt": certificatePEM, "certificates/ca/host/host.crt": certificatePEM,
 		"web/example.key": privateKey,
 	}
 	maps.Copy(files, secret)
-	cfg, dir := load(t, files)
+	cfg, dir := loadFiles(t, files)
 	var got []string
-	for _, s := range Of(cfg).existing() {
+	for _, s := range SecretFilesOf(cfg).existing() {
 		name, _ := filepath.Rel(dir, s.path)
 		got = append(got, filepath.ToSlash(name))
 	}
@@ -103,18 +103,18 @@ func TestWarnings(t *testing.T) {
 		"body":               {certificate: "a.crt", key: "body.txt", want: "as the body"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			cfg, dir := load(t, map[string]string{
+			cfg, dir := loadFiles(t, map[string]string{
 				"gateway.xml": config(service("files", "directory", "<directory>file://{dir}/web</directory><kz:dotfiles>hide</kz:dotfiles>") +
 					service("page", "http.response", "<kz:body.file>body.txt</kz:body.file>") +
 					"<security><kz:certificate><kz:file>" + c.certificate + "</kz:file><kz:key-file>" + c.key + "</kz:key-file></kz:certificate>" + c.more + "</security>"),
-				"web/index.html": "", "body.txt": "x", c.certificate: certificate, c.key: privateKey,
+				"web/index.html": "", "body.txt": "x", c.certificate: certificatePEM, c.key: privateKey,
 			})
 			if c.link != "" {
 				if err := os.Link(filepath.Join(dir, c.key), filepath.Join(dir, c.link)); err != nil {
 					t.Fatal(err)
 				}
 			}
-			got := append(Warnings(cfg), LinkWarnings(cfg)...)
+			got := append(SecretWarnings(cfg), SecretLinkWarnings(cfg)...)
 			if len(got) != min(len(c.want), 1) || !strings.Contains(got.String(), c.want) {
 				t.Errorf("got %v, want %q", got, c.want)
 			}

@@ -10,8 +10,8 @@ import (
 	"github.com/kzfast/kzfast/conf"
 )
 
-// maxEntries bounds the directory entries that [LinkWarnings] examines, in all directories together.
-const maxEntries = 20_000
+// maxLinkSearchEntries bounds the directory entries that [SecretLinkWarnings] examines, in all directories together.
+const maxLinkSearchEntries = 20_000
 
 // A root is a directory whose files clients can request.
 type root struct {
@@ -41,16 +41,16 @@ func (r root) warn(path, what string) conf.Diagnostic {
 		r.subject, r.dir, path, what)}
 }
 
-func (l *List) describe(path string) string {
+func (l *SecretFiles) describe(path string) string {
 	if f, ok := l.named[path]; ok {
 		return f.What
 	}
 	return "private keys of <kz:acme>"
 }
 
-// Warnings reports the secrets whose paths lead into a directory that cfg serves.
-func Warnings(cfg *conf.Config) (found conf.Diagnostics) {
-	l := Of(cfg)
+// SecretWarnings reports the secrets whose paths lead into a directory that cfg serves.
+func SecretWarnings(cfg *conf.Config) (found conf.Diagnostics) {
+	l := SecretFilesOf(cfg)
 	for _, r := range rootsOf(cfg) {
 		for _, path := range l.below(r.dir) {
 			if r.exposes(path) {
@@ -61,14 +61,14 @@ func Warnings(cfg *conf.Config) (found conf.Diagnostics) {
 	return found
 }
 
-// LinkWarnings reports the secrets that [Warnings] does not, and that clients could name all the same: by a link in a served
+// SecretLinkWarnings reports the secrets that [SecretWarnings] does not, and that clients could name all the same: by a link in a served
 // directory, or as the body of a response. It searches the directories.
-func LinkWarnings(cfg *conf.Config) (found conf.Diagnostics) {
-	l, roots := Of(cfg), rootsOf(cfg)
+func SecretLinkWarnings(cfg *conf.Config) (found conf.Diagnostics) {
+	l, roots := SecretFilesOf(cfg), rootsOf(cfg)
 	secrets := l.existing()
 	for _, r := range roots {
 		outside := slices.DeleteFunc(slices.Clone(secrets), func(s secret) bool { return r.exposes(s.path) })
-		left := maxEntries / len(roots)
+		left := maxLinkSearchEntries / len(roots)
 		// What cannot be listed is skipped: the service refuses the secrets there too.
 		_ = fs.WalkDir(os.DirFS(r.dir), ".", func(name string, e fs.DirEntry, err error) error {
 			if left--; left < 0 || err != nil && e == nil {
@@ -99,7 +99,7 @@ type secret struct {
 	info fs.FileInfo
 }
 
-func (l *List) existing() (secrets []secret) {
+func (l *SecretFiles) existing() (secrets []secret) {
 	for _, path := range l.Candidates() {
 		info, err := os.Stat(path)
 		if err != nil {

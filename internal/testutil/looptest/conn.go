@@ -18,7 +18,7 @@ type Handler = transport.Handler
 type Conn struct {
 	transport.Defaults
 	Remote    netip.AddrPort
-	Dialed    dialinfo.Info // zero for one that was accepted
+	Dialed    dialinfo.DialInfo // zero for one that was accepted
 	Handler   Handler
 	Out       bytes.Buffer // what was written
 	HighWater int          // bytes in Out above which Over is true; 0 for none

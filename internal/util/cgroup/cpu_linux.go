@@ -40,7 +40,7 @@ func (c CPU) Quota() float64 {
 
 // scan parses the numbers at the start of a file. Numbers that the file lacks are left unchanged.
 func scan(dir, name string, numbers ...any) {
-	if text, err := pseudofile.Read(filepath.Join(dir, name), make([]byte, 64)); err == nil {
+	if text, err := pseudofile.ReadPseudo(filepath.Join(dir, name), make([]byte, 64)); err == nil {
 		_, _ = fmt.Sscan(string(text), numbers...)
 	}
 }

@@ -18,7 +18,7 @@ func TestAfterFiresAtMultiplesOfThePeriod(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) { // its clock starts at midnight
 			midnight := time.Now()
 			<-time.After(tc.at)
-			if got := (<-After(tc.period)).Sub(midnight); got != tc.want {
+			if got := (<-AfterAligned(tc.period)).Sub(midnight); got != tc.want {
 				t.Errorf("a period of %v, asked for at %v, ends at %v, want %v", tc.period, tc.at, got, tc.want)
 			}
 		})

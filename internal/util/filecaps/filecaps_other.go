@@ -2,8 +2,8 @@
 
 package filecaps
 
-// Has reports whether the file at a path has any capability.
-func Has(string) bool { return false }
+// HasCapabilities reports whether the file at a path has any capability.
+func HasCapabilities(string) bool { return false }
 
-// Copy gives a file the capabilities of another.
-func Copy(_, _ string) error { return nil }
+// CopyCapabilities gives a file the capabilities of another.
+func CopyCapabilities(_, _ string) error { return nil }

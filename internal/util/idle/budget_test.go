@@ -7,7 +7,7 @@ import (
 )
 
 type conn struct {
-	Entry
+	IdleEntry
 	loop    int
 	rig     *rig
 	evicted bool
@@ -23,7 +23,7 @@ func (c *conn) Evict() {
 
 // A rig runs the tasks of all loops in one goroutine.
 type rig struct {
-	*Budget
+	*IdleBudget
 	tasks   []func()
 	running int
 	now     time.Time
@@ -31,7 +31,7 @@ type rig struct {
 
 func newRig(loops, limit int) *rig {
 	r := &rig{now: time.Now()}
-	r.Budget = NewBudget(loops, func(loop int, task func()) bool {
+	r.IdleBudget = NewIdleBudget(loops, func(loop int, task func()) bool {
 		r.tasks = append(r.tasks, func() { r.running = loop; task() })
 		return true
 	}, func(int) int { return limit })
@@ -40,7 +40,7 @@ func newRig(loops, limit int) *rig {
 
 func (r *rig) add(c *conn) *conn {
 	c.rig, r.now = r, r.now.Add(time.Millisecond)
-	r.Add(c.loop, &c.Entry, c, r.now)
+	r.Add(c.loop, &c.IdleEntry, c, r.now)
 	return c
 }
 

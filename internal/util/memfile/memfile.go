@@ -13,22 +13,22 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// mappings has the content of each open [File], by descriptor.
+// mappings has the content of each open [MemFile], by descriptor.
 var mappings sync.Map
 
-// A File is the descriptor of a memory file.
-type File int
+// A MemFile is the descriptor of a memory file.
+type MemFile int
 
-// Content returns the read-only mapping of fd, or nil if fd is not an open [File]. It is valid until the file is closed.
-func Content(fd int) []byte {
+// MemFileContent returns the read-only mapping of fd, or nil if fd is not an open [MemFile]. It is valid until the file is closed.
+func MemFileContent(fd int) []byte {
 	found, _ := mappings.Load(fd)
 	content, _ := found.([]byte)
 	return content
 }
 
 // Close releases f. It must be called only once.
-func (f File) Close() error {
-	content := Content(int(f))
+func (f MemFile) Close() error {
+	content := MemFileContent(int(f))
 	mappings.Delete(int(f)) // before the number can be reused
 	return errors.Join(unix.Munmap(content), unix.Close(int(f)))
 }

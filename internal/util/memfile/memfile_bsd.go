@@ -4,5 +4,5 @@ package memfile
 
 import "errors"
 
-// New fails: the engine has no sendfile on these systems.
-func New([]byte) (File, error) { return -1, errors.ErrUnsupported }
+// NewMemFile fails: the engine has no sendfile on these systems.
+func NewMemFile([]byte) (MemFile, error) { return -1, errors.ErrUnsupported }

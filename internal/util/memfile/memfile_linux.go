@@ -7,8 +7,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// New returns a file with a copy of content, which must not be empty.
-func New(content []byte) (File, error) {
+// NewMemFile returns a file with a copy of content, which must not be empty.
+func NewMemFile(content []byte) (MemFile, error) {
 	fd, err := unix.MemfdCreate("kzfast-cache", unix.MFD_CLOEXEC)
 	if err != nil {
 		return -1, err
@@ -21,5 +21,5 @@ func New(content []byte) (File, error) {
 		return -1, errors.Join(err, unix.Close(fd))
 	}
 	mappings.Store(fd, mapping)
-	return File(fd), nil
+	return MemFile(fd), nil
 }

@@ -96,7 +96,7 @@ func (s *Resources) retry(ctx context.Context, p *pending, attempted chan<- stru
 	}
 	close(attempted)
 	for n := 0; err != nil; n++ {
-		tasks.Pause(ctx, backoff.Exponential(firstDelay, maxDelay, n))
+		tasks.Pause(ctx, backoff.Backoff(firstDelay, maxDelay, n))
 		if ctx.Err() != nil {
 			s.remove(p)
 			return

@@ -11,9 +11,9 @@ import (
 	"path/filepath"
 )
 
-// IsStream reports whether name is a device, a pipe or stdout. Such a target has no directory for related files, and no
+// IsOutputStream reports whether name is a device, a pipe or stdout. Such a target has no directory for related files, and no
 // contents to protect from overwriting.
-func IsStream(name string) bool {
+func IsOutputStream(name string) bool {
 	info, err := os.Stat(name)
 	return err == nil && (!info.Mode().IsRegular() && !info.IsDir() || isStdout(info))
 }
@@ -23,12 +23,12 @@ func isStdout(info fs.FileInfo) bool {
 	return err == nil && os.SameFile(info, out)
 }
 
-// Check returns the error that [Write] would return, so that a command can fail before it prompts the user. An existing
+// CheckOutput returns the error that [WriteOutput] would return, so that a command can fail before it prompts the user. An existing
 // file is an error unless overwrite is set.
-func Check(name string, overwrite bool) error {
+func CheckOutput(name string, overwrite bool) error {
 	info, err := os.Stat(name)
 	switch {
-	case IsStream(name):
+	case IsOutputStream(name):
 		return nil
 	case err == nil && info.IsDir():
 		return fmt.Errorf("%s is a directory; name a file", name)
@@ -54,13 +54,13 @@ type existsError struct{}
 func (existsError) Error() string        { return "exists" }
 func (existsError) Is(target error) bool { return target == fs.ErrExist }
 
-// Write writes text to name. A regular file is replaced atomically and keeps its owner and mode; mode is for a new file.
-func Write(name string, text []byte, mode fs.FileMode, overwrite bool) error {
-	if err := Check(name, overwrite); err != nil {
+// WriteOutput writes text to name. A regular file is replaced atomically and keeps its owner and mode; mode is for a new file.
+func WriteOutput(name string, text []byte, mode fs.FileMode, overwrite bool) error {
+	if err := CheckOutput(name, overwrite); err != nil {
 		return err
 	}
 	info, err := os.Stat(name)
-	if err == nil && IsStream(name) {
+	if err == nil && IsOutputStream(name) {
 		return writeInPlace(name, info, text)
 	}
 	name = target(name)

@@ -38,7 +38,7 @@ func TestWrite(t *testing.T) {
 	heard := make(chan string)
 	go func() { heard <- read(t, "pipe") }()
 	for _, name := range []string{"link", "dangling", "pipe", "fresh", "/dev/null"} {
-		must(Write(name, []byte("text"), 0o600, true))
+		must(WriteOutput(name, []byte("text"), 0o600, true))
 	}
 	if got := <-heard; got != "text" {
 		t.Errorf("the pipe has brought %q", got)
@@ -64,21 +64,21 @@ func TestWrite(t *testing.T) {
 // Without leave, a file that is there keeps its text.
 func TestWriteNothingOver(t *testing.T) {
 	t.Chdir(t.TempDir())
-	if err := Write("key", []byte("first"), 0o600, false); err != nil {
+	if err := WriteOutput("key", []byte("first"), 0o600, false); err != nil {
 		t.Fatal(err)
 	}
 	if err := os.Symlink("key", "link"); err != nil {
 		t.Fatal(err)
 	}
 	for _, name := range []string{"key", "link"} {
-		if err := Write(name, []byte("second"), 0o600, false); !errors.Is(err, fs.ErrExist) {
+		if err := WriteOutput(name, []byte("second"), 0o600, false); !errors.Is(err, fs.ErrExist) {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
-	if err := Write("/dev/null", nil, 0o600, false); err != nil {
+	if err := WriteOutput("/dev/null", nil, 0o600, false); err != nil {
 		t.Error(err)
 	}
-	if err := Write(".", nil, 0o600, true); err == nil {
+	if err := WriteOutput(".", nil, 0o600, true); err == nil {
 		t.Error("a folder was written to")
 	}
 	if got := read(t, "key"); got != "first" {

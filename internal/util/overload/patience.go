@@ -21,7 +21,7 @@ type Patience struct {
 
 // GiveUp records that a client has left the queue unserved, after waiting for that long.
 func (p *Patience) GiveUp(waited time.Duration) {
-	if waited >= MaxDelay {
+	if waited >= MaxQueueDelay {
 		p.gaveUp = time.Now()
 	}
 }
@@ -34,7 +34,7 @@ func (p *Patience) ServesNewest(delay time.Duration) bool {
 
 // ServesNewestFor is like ServesNewest, but serves the newest first for d after a client has given up.
 func (p *Patience) ServesNewestFor(delay, d time.Duration) bool {
-	return delay >= MaxDelay && (p == nil || p.overtakes > 0 || time.Since(p.gaveUp) < d)
+	return delay >= MaxQueueDelay && (p == nil || p.overtakes > 0 || time.Since(p.gaveUp) < d)
 }
 
 func (p *Patience) addHalfClosed(n int) {

@@ -30,9 +30,9 @@ func TestPatientSemaphoreKeepsItsOrderUntilAClientGivesUp(t *testing.T) {
 			}
 		}
 		wantNext("while all wait", 0)
-		giveUpAfter(MaxDelay / 2)
+		giveUpAfter(MaxQueueDelay / 2)
 		wantNext("after one has left at once", 1)
-		giveUpAfter(MaxDelay)
+		giveUpAfter(MaxQueueDelay)
 		wantNext("after one has given up", 4)
 		time.Sleep(impatientFor)
 		wantNext("later", 2)

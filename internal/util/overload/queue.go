@@ -2,7 +2,7 @@
 //
 // A first-in first-out queue collapses under overload: it grows until each client is served just as it gives up, and
 // then all the work is wasted. The queues of this package are first-in first-out while they are short, and serve the
-// newest client first once the oldest has waited for [MaxDelay]. The excess then waits until it leaves or times out,
+// newest client first once the oldest has waited for [MaxQueueDelay]. The excess then waits until it leaves or times out,
 // and the others are served at once. With a [Patience], the order changes only while clients give up.
 package overload
 
@@ -11,55 +11,55 @@ import (
 	"time"
 )
 
-// MaxDelay is how long the oldest client must have waited for a queue to count as long.
-const MaxDelay = 250 * time.Millisecond
+// MaxQueueDelay is how long the oldest client must have waited for a queue to count as long.
+const MaxQueueDelay = 250 * time.Millisecond
 
-// AlarmDelay is how long a queue must stay long before it raises an alarm. A failover alone takes less time.
-const AlarmDelay = 5 * time.Second
+// QueueAlarmDelay is how long a queue must stay long before it raises an alarm. A failover alone takes less time.
+const QueueAlarmDelay = 5 * time.Second
 
-// A Queue holds waiting values. The zero value is empty. It is not safe for concurrent use.
-type Queue[T any] struct {
+// A WaitQueue holds waiting values. The zero value is empty. It is not safe for concurrent use.
+type WaitQueue[T any] struct {
 	entries  list.List // of *Entry[T], the oldest first
 	patience *Patience // may be nil
 }
 
-// NewPatientQueue returns a queue that keeps the order of arrival until its clients give up; see [Queue.Withdraw].
-func NewPatientQueue[T any]() Queue[T] { return Queue[T]{patience: new(Patience)} }
+// NewPatientQueue returns a queue that keeps the order of arrival until its clients give up; see [WaitQueue.Withdraw].
+func NewPatientQueue[T any]() WaitQueue[T] { return WaitQueue[T]{patience: new(Patience)} }
 
-// An Entry is the handle of a value in a [Queue].
-type Entry[T any] struct {
+// A WaitEntry is the handle of a value in a [WaitQueue].
+type WaitEntry[T any] struct {
 	value   T
 	since   time.Time
 	element *list.Element // nil once it has left the queue
 }
 
 // Push adds v to the queue.
-func (q *Queue[T]) Push(v T) *Entry[T] {
-	e := &Entry[T]{value: v, since: time.Now()}
+func (q *WaitQueue[T]) Push(v T) *WaitEntry[T] {
+	e := &WaitEntry[T]{value: v, since: time.Now()}
 	e.element = q.entries.PushBack(e)
 	return e
 }
 
 // Peek returns the value to serve next. The queue must not be empty.
-func (q *Queue[T]) Peek() T { return q.next().value }
+func (q *WaitQueue[T]) Peek() T { return q.next().value }
 
 // Pop removes and returns the value to serve next. The queue must not be empty.
-func (q *Queue[T]) Pop() T {
+func (q *WaitQueue[T]) Pop() T {
 	e := q.next()
 	q.Remove(e)
 	q.patience.noteServed()
 	return e.value
 }
 
-func (q *Queue[T]) next() *Entry[T] {
+func (q *WaitQueue[T]) next() *WaitEntry[T] {
 	if q.patience.ServesNewest(q.Delay()) {
-		return q.entries.Back().Value.(*Entry[T])
+		return q.entries.Back().Value.(*WaitEntry[T])
 	}
-	return q.entries.Front().Value.(*Entry[T])
+	return q.entries.Front().Value.(*WaitEntry[T])
 }
 
 // Remove takes e out of the queue, and reports whether it was still waiting.
-func (q *Queue[T]) Remove(e *Entry[T]) bool {
+func (q *WaitQueue[T]) Remove(e *WaitEntry[T]) bool {
 	if e.element == nil {
 		return false
 	}
@@ -69,7 +69,7 @@ func (q *Queue[T]) Remove(e *Entry[T]) bool {
 }
 
 // Withdraw is like Remove, but also records that the client has given up.
-func (q *Queue[T]) Withdraw(e *Entry[T]) bool {
+func (q *WaitQueue[T]) Withdraw(e *WaitEntry[T]) bool {
 	wasWaiting := q.Remove(e)
 	if wasWaiting && q.patience != nil {
 		q.patience.GiveUp(time.Since(e.since))
@@ -78,13 +78,13 @@ func (q *Queue[T]) Withdraw(e *Entry[T]) bool {
 }
 
 // Len returns the number of waiting values.
-func (q *Queue[T]) Len() int { return q.entries.Len() }
+func (q *WaitQueue[T]) Len() int { return q.entries.Len() }
 
 // Delay returns how long the oldest value has waited, 0 for an empty queue.
-func (q *Queue[T]) Delay() time.Duration {
+func (q *WaitQueue[T]) Delay() time.Duration {
 	oldest := q.entries.Front()
 	if oldest == nil {
 		return 0
 	}
-	return time.Since(oldest.Value.(*Entry[T]).since)
+	return time.Since(oldest.Value.(*WaitEntry[T]).since)
 }

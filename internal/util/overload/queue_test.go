@@ -12,7 +12,7 @@ import (
 
 func TestQueueIsFIFOUntilItIsLong(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var q Queue[int]
+		var q WaitQueue[int]
 		var got []int
 		pop := func(n int) {
 			for range n {
@@ -21,7 +21,7 @@ func TestQueueIsFIFOUntilItIsLong(t *testing.T) {
 		}
 		q.Push(1)
 		oldest := q.Push(2)
-		time.Sleep(MaxDelay - time.Millisecond)
+		time.Sleep(MaxQueueDelay - time.Millisecond)
 		for i := 3; i <= 6; i++ {
 			q.Push(i)
 		}

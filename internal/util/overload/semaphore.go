@@ -6,12 +6,12 @@ import (
 	"time"
 )
 
-// A Semaphore bounds concurrent work, and admits waiting goroutines in the order of a [Queue]. It is safe for any
+// A Semaphore bounds concurrent work, and admits waiting goroutines in the order of a [WaitQueue]. It is safe for any
 // goroutine.
 type Semaphore struct {
 	mu      sync.Mutex
 	free    int
-	waiters Queue[chan struct{}]
+	waiters WaitQueue[chan struct{}]
 }
 
 // NewSemaphore returns a semaphore with n slots.
@@ -50,7 +50,7 @@ func (s *Semaphore) AcquireUnless(canceled, halfClosed <-chan struct{}) bool {
 	case <-granted:
 	case <-canceled:
 	case <-halfClosed:
-		if s.waiters.patience != nil && time.Since(entry.since) >= MaxDelay {
+		if s.waiters.patience != nil && time.Since(entry.since) >= MaxQueueDelay {
 			s.addHalfClosed(1)
 			defer s.addHalfClosed(-1)
 		}

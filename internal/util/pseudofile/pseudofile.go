@@ -9,9 +9,9 @@ import (
 	"syscall"
 )
 
-// Read reads the start of a file into buf, and returns the part that it has filled. The kernel generates such a file
+// ReadPseudo reads the start of a file into buf, and returns the part that it has filled. The kernel generates such a file
 // whole, so one read gets all that fits. Errors are of type [*fs.PathError].
-func Read(path string, buf []byte) ([]byte, error) {
+func ReadPseudo(path string, buf []byte) ([]byte, error) {
 	fd, err := syscall.Open(path, syscall.O_RDONLY|syscall.O_CLOEXEC, 0)
 	if err != nil {
 		return nil, &fs.PathError{Op: "open", Path: path, Err: err}

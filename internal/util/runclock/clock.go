@@ -49,7 +49,7 @@ func Watch(ctx context.Context) {
 	latest.CompareAndSwap(nil, &reading{at: time.Now()})
 	for {
 		select {
-		case <-coalesce.After(watchPeriod):
+		case <-coalesce.AfterAligned(watchPeriod):
 			read()
 		case <-ctx.Done():
 			return

@@ -6,7 +6,7 @@ import (
 )
 
 type resettable struct {
-	Conn
+	SpliceConn
 	calls string
 }
 
@@ -16,8 +16,8 @@ func (c *resettable) Abort()          { c.calls += "abort" }
 
 func TestClosedAfterDataDropsNothing(t *testing.T) {
 	for err, want := range map[error]string{nil: "close", io.ErrUnexpectedEOF: "reset close"} {
-		from, to := new(End), new(resettable)
-		Join(from, &End{Conn: to})
+		from, to := new(SpliceEnd), new(resettable)
+		Splice(from, &SpliceEnd{Conn: to})
 		if from.ClosedAfterData(err); to.calls != want {
 			t.Errorf("%v: got %q, want %q", err, to.calls, want)
 		}

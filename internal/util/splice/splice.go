@@ -3,14 +3,14 @@
 //	a.Conn ──▶ a.Data ──▶ b.Conn
 //	a.Conn ◀── b.Data ◀── b.Conn
 //
-// Each [End] is the handler of its connection. A caller that needs to count or filter the bytes, or to act after the
+// Each [SpliceEnd] is the handler of its connection. A caller that needs to count or filter the bytes, or to act after the
 // close, embeds or wraps the End. The package copies nothing and starts no goroutine.
 package splice
 
 import "time"
 
-// A Conn is a connection on an event loop; see session.Transport.
-type Conn interface {
+// A SpliceConn is a connection on an event loop; see session.Transport.
+type SpliceConn interface {
 	Send(p []byte)
 	Congested() bool
 	Sending() bool
@@ -23,10 +23,10 @@ type Conn interface {
 	SetTimeout(d time.Duration)
 }
 
-// An End is one side of a splice.
-type End struct {
+// A SpliceEnd is one side of a splice.
+type SpliceEnd struct {
 	// Conn is nil once it has closed.
-	Conn Conn
+	Conn SpliceConn
 	// Framed says that Conn's protocol can detect truncation by itself. If the other side fails, Conn is then closed
 	// after its queued data has been sent, instead of being reset.
 	Framed bool
@@ -35,14 +35,14 @@ type End struct {
 	// SawEOF says that Conn's peer has half-closed. It is exported for snapshots.
 	SawEOF bool
 
-	peer *End
+	peer *SpliceEnd
 }
 
-// Join makes a and b the two sides of a splice.
-func Join(a, b *End) { a.peer, b.peer = b, a }
+// Splice makes a and b the two sides of a splice.
+func Splice(a, b *SpliceEnd) { a.peer, b.peer = b, a }
 
 // Data forwards p, and stops reading while the other side has too much queued.
-func (e *End) Data(p []byte) {
+func (e *SpliceEnd) Data(p []byte) {
 	to := e.peer.Conn
 	if to == nil {
 		return
@@ -55,7 +55,7 @@ func (e *End) Data(p []byte) {
 }
 
 // Drained resumes reading from the other side.
-func (e *End) Drained() {
+func (e *SpliceEnd) Drained() {
 	if from := e.peer.Conn; from != nil {
 		from.Resume()
 		e.peer.restartLinger()
@@ -63,7 +63,7 @@ func (e *End) Drained() {
 }
 
 // EOF forwards a half-close. When both sides have half-closed, or the other cannot, both are closed.
-func (e *End) EOF() {
+func (e *SpliceEnd) EOF() {
 	e.SawEOF = true
 	if to := e.peer.Conn; to == nil || e.peer.SawEOF || !to.CloseWrite() {
 		e.Close()
@@ -72,14 +72,14 @@ func (e *End) EOF() {
 	e.peer.restartLinger()
 }
 
-func (e *End) restartLinger() {
+func (e *SpliceEnd) restartLinger() {
 	if e.peer.SawEOF && e.Linger > 0 && e.Conn != nil {
 		e.Conn.SetTimeout(e.Linger)
 	}
 }
 
 // Timeout closes a half-closed splice that has been idle, unless it is idle only because of backpressure.
-func (e *End) Timeout() {
+func (e *SpliceEnd) Timeout() {
 	if to := e.peer.Conn; to != nil && to.Congested() && e.peer.SawEOF {
 		e.restartLinger()
 		return
@@ -88,14 +88,14 @@ func (e *End) Timeout() {
 }
 
 // ReadsToEnd asks the transport to deliver everything that the peer has sent, even if writing to the peer fails.
-func (e *End) ReadsToEnd() {}
+func (e *SpliceEnd) ReadsToEnd() {}
 
 // LingerTime asks the transport to reset a peer that keeps writing after the other side has closed, unless e is Framed.
-func (e *End) LingerTime() (time.Duration, bool) { return 0, !e.Framed }
+func (e *SpliceEnd) LingerTime() (time.Duration, bool) { return 0, !e.Framed }
 
 // Closed ends the other side too. An error before the end of the stream is passed on as a reset, so that a truncated stream
 // never looks complete.
-func (e *End) Closed(err error) {
+func (e *SpliceEnd) Closed(err error) {
 	e.Conn = nil
 	switch to := e.peer; {
 	case to.Conn == nil:
@@ -106,9 +106,9 @@ func (e *End) Closed(err error) {
 	}
 }
 
-// ClosedAfterData is like [End.Closed], but sends the queued data before it forwards a reset. If a write fails after a
+// ClosedAfterData is like [SpliceEnd.Closed], but sends the queued data before it forwards a reset. If a write fails after a
 // half-close, the side that sent the data is reset too.
-func (e *End) ClosedAfterData(err error) {
+func (e *SpliceEnd) ClosedAfterData(err error) {
 	if to := e.peer.Conn; to != nil && err != nil {
 		to.CloseWithReset()
 		err = nil
@@ -117,8 +117,8 @@ func (e *End) ClosedAfterData(err error) {
 }
 
 // Close closes both sides after their queued data has been sent.
-func (e *End) Close() {
-	for _, c := range [...]Conn{e.Conn, e.peer.Conn} {
+func (e *SpliceEnd) Close() {
+	for _, c := range [...]SpliceConn{e.Conn, e.peer.Conn} {
 		if c != nil {
 			c.Close()
 		}

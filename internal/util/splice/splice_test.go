@@ -8,10 +8,10 @@ import (
 	"github.com/kzfast/kzfast/internal/testutil/looptest"
 )
 
-func spliced() (a, b *looptest.Conn, ends *[2]End) {
+func spliced() (a, b *looptest.Conn, ends *[2]SpliceEnd) {
 	a, b = new(looptest.Conn), new(looptest.Conn)
-	ends = &[2]End{{Conn: a, Linger: time.Second}, {Conn: b, Linger: time.Second}}
-	Join(&ends[0], &ends[1])
+	ends = &[2]SpliceEnd{{Conn: a, Linger: time.Second}, {Conn: b, Linger: time.Second}}
+	Splice(&ends[0], &ends[1])
 	a.Handler, b.Handler = &ends[0], &ends[1]
 	return a, b, ends
 }

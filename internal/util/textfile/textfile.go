@@ -15,8 +15,8 @@ import (
 	"golang.org/x/text/encoding/unicode"
 )
 
-// ReadRegular returns the first n bytes of a regular file as they are. It does not open other kinds, which may block.
-func ReadRegular(file string, n int64) ([]byte, error) {
+// ReadRegularText returns the first n bytes of a regular file as they are. It does not open other kinds, which may block.
+func ReadRegularText(file string, n int64) ([]byte, error) {
 	info, err := os.Stat(file)
 	if err != nil {
 		return nil, err
@@ -41,8 +41,8 @@ func readUpTo(file string, n int64) ([]byte, error) {
 	return content.Bytes(), err
 }
 
-// Read returns a file's text in UTF-8 with \n line ends. A file of more than limit bytes is an error.
-func Read(file string, limit int64) ([]byte, error) {
+// ReadText returns a file's text in UTF-8 with \n line ends. A file of more than limit bytes is an error.
+func ReadText(file string, limit int64) ([]byte, error) {
 	b, err := readUpTo(file, limit+1)
 	if err != nil {
 		return nil, err
@@ -57,7 +57,7 @@ func Read(file string, limit int64) ([]byte, error) {
 	return b, nil
 }
 
-// Text converts b as [Read] converts a file's content.
+// Text converts b as [ReadText] converts a file's content.
 func Text(b []byte) ([]byte, error) {
 	b, err := UTF8(b, "")
 	return Lines(b), err

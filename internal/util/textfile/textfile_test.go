@@ -34,10 +34,10 @@ func TestRead(t *testing.T) {
 		if err := os.WriteFile(file, b, 0o600); err != nil {
 			t.Fatal(err)
 		}
-		if got, err := Read(file, 100); string(got) != text || err != nil {
+		if got, err := ReadText(file, 100); string(got) != text || err != nil {
 			t.Errorf("%s: %q, %v", name, got, err)
 		}
-		if _, err := Read(file, 10); err == nil || !strings.Contains(err.Error(), "10 bytes") {
+		if _, err := ReadText(file, 10); err == nil || !strings.Contains(err.Error(), "10 bytes") {
 			t.Errorf("%s, with a limit of 10 bytes: %v", name, err)
 		}
 	}
