@@ -85,9 +85,9 @@ cover: ## coverage of the unit tests, as bin/cover.html
 	$(GO) tool cover -html=bin/cover.out -o bin/cover.html
 
 golden: ## rewrite the golden files of the configuration and migration tests, what names the release, docs/reference/metrics.md, the files shown in docs/recipes and the pictures
-	$(GO) test ./conf ./internal/setup/migrate -update
+	$(GO) test ./conf ./internal/command/migrate -update
 	$(GO) test ./internal/admin/metrics -run TestDocument -update
-	$(GO) test ./internal/build -run TestReleaseIsNamed -update
+	$(GO) test ./internal/util/build -run TestReleaseIsNamed -update
 	tests=$$(.ci/marked golden) && $(GO) -C e2e test -run "$$tests" -p 1 ./browser ./docs -args -update
 
 bin/sphinx: docs/site/requirements.txt
@@ -100,9 +100,9 @@ docs: bin/sphinx ## make a site of the documents, with search: bin/docs/index.ht
 # Nobody runs these programs. That for linux/arm64 shares its packages with make dist.
 UNOPTIMIZED := -gcflags='all=-N -l -dwarf=false'
 cross: ## build and vet for the other systems
-	GOOS=darwin GOARCH=arm64 $(GO) vet $(UNOPTIMIZED) ./engine ./internal/run ./cmd/kzfast
+	GOOS=darwin GOARCH=arm64 $(GO) vet $(UNOPTIMIZED) ./engine ./internal/command/run ./cmd/kzfast
 	GOOS=darwin GOARCH=arm64 $(GO) build $(UNOPTIMIZED) -o /dev/null ./cmd/kzfast
-	GOOS=freebsd GOARCH=amd64 $(GO) vet $(UNOPTIMIZED) ./engine ./internal/run ./cmd/kzfast
+	GOOS=freebsd GOARCH=amd64 $(GO) vet $(UNOPTIMIZED) ./engine ./internal/command/run ./cmd/kzfast
 	GOOS=freebsd GOARCH=amd64 $(GO) build $(UNOPTIMIZED) -o /dev/null ./cmd/kzfast
 	GOOS=linux GOARCH=arm64 $(GO) build -o /dev/null ./cmd/kzfast
 	GOOS=windows GOARCH=amd64 $(GO) vet $(UNOPTIMIZED) ./cmd/kzfast

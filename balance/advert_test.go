@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/kzfast/kzfast/internal/reload/formats"
+	"github.com/kzfast/kzfast/internal/snapshot/formats"
 	"pgregory.net/rapid"
 )
 

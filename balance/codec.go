@@ -7,7 +7,7 @@ import (
 	"math"
 	"slices"
 
-	"github.com/kzfast/kzfast/internal/reload/formats"
+	"github.com/kzfast/kzfast/internal/snapshot/formats"
 )
 
 // The wire form of an advert is the number of its format, followed by fields (see package formats)

@@ -5,7 +5,7 @@ import (
 	"math"
 	"slices"
 
-	"github.com/kzfast/kzfast/internal/outcomes"
+	"github.com/kzfast/kzfast/balance/outcomes"
 )
 
 // A Diagnosis describes the health of a member or of one target for operators, based on its recent clients.

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/kzfast/kzfast/internal/outcomes"
+	"github.com/kzfast/kzfast/balance/outcomes"
 )
 
 func describeShare(share *float64) string {

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/kzfast/kzfast/internal/outcomes"
+	"github.com/kzfast/kzfast/balance/outcomes"
 )
 
 // A fleet is a model of a cluster with real directories, recorders and reports, but without a network. It plays thousands of

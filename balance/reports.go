@@ -8,7 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/kzfast/kzfast/internal/outcomes"
+	"github.com/kzfast/kzfast/balance/outcomes"
 )
 
 // Once a second, each member sends all others a health report. It says how many clients of its services have succeeded

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/kzfast/kzfast/internal/outcomes"
+	"github.com/kzfast/kzfast/balance/outcomes"
 )
 
 // A report has room for about eight estimates, so a round of all services takes over a minute here.

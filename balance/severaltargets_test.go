@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/kzfast/kzfast/internal/outcomes"
+	"github.com/kzfast/kzfast/balance/outcomes"
 )
 
 const lightURI, heavyURI = "ws://light:8081/echo", "ws://heavy:8081/echo"

@@ -5,7 +5,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/kzfast/kzfast/internal/outcomes"
+	"github.com/kzfast/kzfast/balance/outcomes"
 	"github.com/kzfast/kzfast/internal/util/monotonic"
 )
 

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/kzfast/kzfast/internal/reload/formats"
+	"github.com/kzfast/kzfast/internal/snapshot/formats"
 	"github.com/kzfast/kzfast/internal/testutil/testkit"
 )
 

@@ -17,7 +17,7 @@ import (
 	"github.com/hashicorp/memberlist"
 
 	"github.com/kzfast/kzfast/cluster/multicast"
-	"github.com/kzfast/kzfast/internal/reload/formats"
+	"github.com/kzfast/kzfast/internal/snapshot/formats"
 	"github.com/kzfast/kzfast/internal/util/throttle"
 )
 

@@ -14,7 +14,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/kzfast/kzfast/internal/reload/formats"
+	"github.com/kzfast/kzfast/internal/snapshot/formats"
 )
 
 // A member link begins with a greeting, in which both ends prove that they hold

@@ -8,7 +8,7 @@ import (
 	"os"
 	"time"
 
-	"github.com/kzfast/kzfast/internal/reload/inherit"
+	"github.com/kzfast/kzfast/internal/snapshot/inherit"
 )
 
 // A Past is what a member was before a reload replaced its process. Types with Kept in

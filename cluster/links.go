@@ -9,7 +9,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/kzfast/kzfast/internal/reload/formats"
+	"github.com/kzfast/kzfast/internal/snapshot/formats"
 	"github.com/kzfast/kzfast/internal/util/backoff"
 )
 

@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/kzfast/kzfast/internal/reload/formats"
+	"github.com/kzfast/kzfast/internal/snapshot/formats"
 )
 
 const (

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/kzfast/kzfast/internal/service/mode"
+	"github.com/kzfast/kzfast/internal/session/mode"
 )
 
 // AcceptOptions are the options of the accepting side of a service: its own,

@@ -4,11 +4,11 @@ import (
 	"bytes"
 	"strings"
 
-	"github.com/kzfast/kzfast/internal/util/textfile"
+	"github.com/kzfast/kzfast/internal/util/fileutil"
 )
 
 // UTF8 gives the text of an XML file in UTF-8, whatever it was saved in.
-func UTF8(b []byte) ([]byte, error) { return textfile.UTF8(b, declaredEncoding(b)) }
+func UTF8(b []byte) ([]byte, error) { return fileutil.UTF8(b, declaredEncoding(b)) }
 
 // declaredEncoding is the encoding of the XML declaration.
 func declaredEncoding(b []byte) string {

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/kzfast/kzfast/internal/service/mode"
+	"github.com/kzfast/kzfast/internal/session/mode"
 )
 
 // slowestReturn is how long clients take by default to try again: EventSource waits 3 s in Chromium and 5 s in Firefox.

@@ -14,8 +14,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/kzfast/kzfast/internal/util/fileutil"
 	"github.com/kzfast/kzfast/internal/util/outfile"
-	"github.com/kzfast/kzfast/internal/util/textfile"
 )
 
 // A ByteKey is a secret with the id it is known by on the wire: two hex digits.
@@ -120,7 +120,7 @@ func (l *loader) readKeys(path string, sizes ...int) ([]ByteKey, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%w; correct the path or its permissions", err)
 	}
-	if data, err = textfile.Text(data); err != nil {
+	if data, err = fileutil.Text(data); err != nil {
 		return nil, err
 	}
 	return parseKeys(strings.Split(string(data), "\n"), sizes)

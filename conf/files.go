@@ -7,7 +7,7 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/kzfast/kzfast/internal/util/textfile"
+	"github.com/kzfast/kzfast/internal/util/fileutil"
 )
 
 // Files are the texts that make up a configuration, by absolute path: that of its own file, those
@@ -46,7 +46,7 @@ func (f Files) read(path string) ([]byte, error) {
 
 // readFile reads a regular file of bounded size.
 func readFile(path string) ([]byte, error) {
-	data, err := textfile.ReadRegularText(path, int64(fileSize.max)+1)
+	data, err := fileutil.ReadRegularText(path, int64(fileSize.max)+1)
 	if err != nil {
 		return nil, reason(err)
 	}

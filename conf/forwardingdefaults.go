@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/kzfast/kzfast/internal/service/mode"
+	"github.com/kzfast/kzfast/internal/session/mode"
 )
 
 // The conditions under which a proxy describes its client to the backend by default.

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/kzfast/kzfast/internal/service/mode"
+	"github.com/kzfast/kzfast/internal/session/mode"
 )
 
 // grpcSchemes are those of backends that speak HTTP/2: in cleartext, and over TLS.

@@ -3,7 +3,7 @@ package conf
 import (
 	"slices"
 
-	"github.com/kzfast/kzfast/internal/service/mode"
+	"github.com/kzfast/kzfast/internal/session/mode"
 )
 
 var (

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/kzfast/kzfast/internal/service/mode"
+	"github.com/kzfast/kzfast/internal/session/mode"
 )
 
 // HTTPProxyProperties of type http.proxy.

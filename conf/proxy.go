@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/kzfast/kzfast/internal/service/mode"
+	"github.com/kzfast/kzfast/internal/session/mode"
 )
 
 // ProxyProperties of types proxy and amqp.proxy.

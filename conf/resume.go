@@ -4,7 +4,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/kzfast/kzfast/internal/service/mode"
+	"github.com/kzfast/kzfast/internal/session/mode"
 	"golang.org/x/net/http/httpguts"
 )
 

@@ -4,7 +4,7 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/kzfast/kzfast/internal/service/mode"
+	"github.com/kzfast/kzfast/internal/session/mode"
 )
 
 // The scopes that several options share. One that only a few neighbors need stands in the file of their rows.

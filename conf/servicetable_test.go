@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/kzfast/kzfast/internal/service/mode"
+	"github.com/kzfast/kzfast/internal/session/mode"
 )
 
 func TestReferenceIsPublished(t *testing.T) {

@@ -5,7 +5,7 @@ import (
 	"net/url"
 	"time"
 
-	"github.com/kzfast/kzfast/internal/util/textfile"
+	"github.com/kzfast/kzfast/internal/util/fileutil"
 )
 
 var securityBlock = blockOf("security",
@@ -181,6 +181,6 @@ func (l *loader) password(path string) string {
 	if err != nil {
 		return ""
 	}
-	line, _ := textfile.FirstLine(data) // package certs says what is wrong
+	line, _ := fileutil.FirstLine(data) // package certs says what is wrong
 	return line
 }

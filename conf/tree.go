@@ -8,7 +8,7 @@ import (
 	"io"
 	"strings"
 
-	"github.com/kzfast/kzfast/internal/util/textfile"
+	"github.com/kzfast/kzfast/internal/util/fileutil"
 )
 
 // A node is one element of the file.
@@ -134,7 +134,7 @@ func parseTree(file string, data []byte) (*node, *syntaxError) {
 	if err != nil {
 		return nil, &syntaxError{pos: top, text: err.Error()}
 	}
-	text = textfile.Lines(text)
+	text = fileutil.Lines(text)
 	b := treeBuilder{file: file, src: text, many: make(map[string]int)}
 	b.dec = xml.NewDecoder(bytes.NewReader(text))
 	b.dec.CharsetReader = func(_ string, r io.Reader) (io.Reader, error) { return r, nil }

@@ -1,6 +1,6 @@
 package conf
 
-import "github.com/kzfast/kzfast/internal/service/mode"
+import "github.com/kzfast/kzfast/internal/session/mode"
 
 var (
 	decodingProxies = scope{name: "a `proxy` between WebSockets, and to " + framingSites.name, includes: func(s *Service) bool {

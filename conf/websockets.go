@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/kzfast/kzfast/internal/service/mode"
+	"github.com/kzfast/kzfast/internal/session/mode"
 )
 
 // webSocketsSuffix follows the name of an http.proxy in the name of the service for its WebSockets.

@@ -82,7 +82,7 @@ func TestGateSelectsStagesByChangedPaths(t *testing.T) {
 		"code renamed to a page": {change: "git mv engine/loop.go loop.md" + commit, stages: fixed + " kqueue"},
 		"uncommitted":            {change: "echo more >>README.md" + commit + " && rm engine/loop.go", stages: fixed + " kqueue"},
 		"untracked":              {change: "echo more >>README.md && mkdir wsproto release && touch {wsproto,release}/a", stages: fixed + " autobahn dist packages"},
-		"formats":                {change: "mkdir -p internal/reload/formats && touch internal/reload/formats/a.go", stages: common + " releases"},
+		"formats":                {change: "mkdir -p internal/snapshot/formats && touch internal/snapshot/formats/a.go", stages: common + " releases"},
 		"byte streams":           {change: "mkdir -p internal/{session,service/proxy} && touch internal/{session,service/proxy}/a.go", stages: fixed + " streams"},
 		"document with a lane":   {change: "mkdir docs && touch docs/install.md", stages: documents + " dist packages"},
 		"main has moved on": {

@@ -2,7 +2,7 @@
 
 package engine
 
-import "github.com/kzfast/kzfast/internal/util/pacing"
+import "github.com/kzfast/kzfast/internal/pacing"
 
 // sysDialState reports false: these kernels do not count the bytes that a peer has acknowledged.
 func sysDialState(int) (s pacing.State, isSending, ok bool) { return s, false, false }

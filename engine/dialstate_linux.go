@@ -5,7 +5,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/kzfast/kzfast/internal/util/pacing"
+	"github.com/kzfast/kzfast/internal/pacing"
 )
 
 // sysDialState returns what the kernel knows about a new connection, and whether it has bytes that are unacknowledged. It

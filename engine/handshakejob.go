@@ -11,7 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/kzfast/kzfast/internal/memory"
+	"github.com/kzfast/kzfast/internal/util/memory"
 	"github.com/kzfast/kzfast/internal/util/overload"
 	"github.com/kzfast/kzfast/internal/util/runclock"
 )

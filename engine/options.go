@@ -13,7 +13,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/kzfast/kzfast/internal/memory"
+	"github.com/kzfast/kzfast/internal/util/memory"
 )
 
 // Options sets up an [Engine]. The zero value works.

@@ -14,8 +14,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/kzfast/kzfast/internal/memory"
 	"github.com/kzfast/kzfast/internal/testutil/testkit"
+	"github.com/kzfast/kzfast/internal/util/memory"
 )
 
 // A fakeMemory is a limit of which each socket uses connBytes, and something else the rest.

@@ -98,7 +98,7 @@ func (r *release) git(args ...string) (string, error) {
 
 // build compiles the program for a platform. Nothing of this machine gets into it.
 func (r *release) build(p platform) error {
-	const source = " -X github.com/kzfast/kzfast/internal/build."
+	const source = " -X github.com/kzfast/kzfast/internal/util/build."
 	set := "-s -w -buildid=" + source + "commit=" + r.commit + source + "date=" + r.time.Format(time.RFC3339)
 	cmd := exec.Command("go", "build", "-trimpath", "-buildvcs=false", "-ldflags", set, "-o", filepath.Join(r.folder(p), p.program()), "./cmd/kzfast")
 	cmd.Dir = r.source

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/kzfast/kzfast/internal/build"
+	"github.com/kzfast/kzfast/internal/util/build"
 )
 
 // TestGoInstall installs the newest commit as 'go install github.com/kzfast/kzfast/cmd/kzfast@latest' does,

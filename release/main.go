@@ -15,7 +15,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"github.com/kzfast/kzfast/internal/build"
+	"github.com/kzfast/kzfast/internal/util/build"
 )
 
 func main() {

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/kzfast/kzfast/internal/build"
+	"github.com/kzfast/kzfast/internal/util/build"
 )
 
 var dist = flag.String("dist", "../dist", "`folder` with the release to test, which make release makes")

@@ -16,7 +16,7 @@ var allRestricted = flag.Bool("all-restricted", false, "run every quick test of 
 // systemTests select, in each package, the tests whose system calls a sandbox or a file system can refuse.
 var systemTests = map[string]string{
 	"engine":                     "Listen|ReusePort|Send[Ff]ile|Ring|Splice|UnixSocket|KeepAlive|Parking",
-	"internal/download":          ".",
+	"internal/service/download":  ".",
 	"internal/service/directory": "Loop|Lookups|Links|ChangesShow|BySendfile|ReplacedFile|LargeFile",
 }
 

@@ -5,7 +5,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/kzfast/kzfast/internal/setup/check"
+	"github.com/kzfast/kzfast/internal/gateway/check"
 )
 
 func newCheck() *cobra.Command {

@@ -11,7 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/kzfast/kzfast/internal/demo"
+	"github.com/kzfast/kzfast/internal/command/demo"
 )
 
 func newDemo() *cobra.Command {

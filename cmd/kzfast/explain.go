@@ -6,8 +6,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/kzfast/kzfast/internal/admin/api"
-	"github.com/kzfast/kzfast/internal/admin/cli"
-	"github.com/kzfast/kzfast/internal/setup/check"
+	"github.com/kzfast/kzfast/internal/command/cli"
+	"github.com/kzfast/kzfast/internal/gateway/check"
 )
 
 func newExplain(asking cli.Options) *cobra.Command {

@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/kzfast/kzfast/internal/admin/cli"
+	"github.com/kzfast/kzfast/internal/command/cli"
 	"github.com/kzfast/kzfast/wsproto"
 )
 

@@ -11,9 +11,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/kzfast/kzfast/conf"
+	"github.com/kzfast/kzfast/internal/command/run"
 	"github.com/kzfast/kzfast/internal/gateway"
-	"github.com/kzfast/kzfast/internal/run"
-	"github.com/kzfast/kzfast/internal/setup/check"
+	"github.com/kzfast/kzfast/internal/gateway/check"
 )
 
 // rehearsalFlag is hidden: a reload uses it.

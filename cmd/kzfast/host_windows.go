@@ -5,8 +5,8 @@ import (
 
 	"github.com/kzfast/kzfast/conf"
 	"github.com/kzfast/kzfast/internal/admin/api"
-	"github.com/kzfast/kzfast/internal/admin/cli"
-	"github.com/kzfast/kzfast/internal/setup/check"
+	"github.com/kzfast/kzfast/internal/command/cli"
+	"github.com/kzfast/kzfast/internal/gateway/check"
 )
 
 // rehearsalFlag is hidden, and the same on all systems.

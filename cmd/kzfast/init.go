@@ -8,7 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/kzfast/kzfast/internal/setup/home"
+	"github.com/kzfast/kzfast/internal/command/home"
 )
 
 func newInit() *cobra.Command {

@@ -23,7 +23,7 @@ import (
 
 	"github.com/kzfast/kzfast/conf"
 	"github.com/kzfast/kzfast/internal/admin/access"
-	"github.com/kzfast/kzfast/internal/admin/cli"
+	"github.com/kzfast/kzfast/internal/command/cli"
 	"github.com/kzfast/kzfast/internal/util/checked"
 	"github.com/kzfast/kzfast/internal/util/secrets"
 )

@@ -12,8 +12,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/kzfast/kzfast/internal/admin/cli"
-	"github.com/kzfast/kzfast/internal/setup/migrate"
+	"github.com/kzfast/kzfast/internal/command/cli"
+	"github.com/kzfast/kzfast/internal/command/migrate"
 	"github.com/kzfast/kzfast/internal/util/outfile"
 )
 

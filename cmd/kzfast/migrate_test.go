@@ -23,7 +23,7 @@ func oldHome(t *testing.T, config string) (conf string) {
 	conf = filepath.Join(home, "conf")
 	for name, from := range map[string]string{
 		"conf/gateway-config.xml": config,
-		"conf/users.xml":          "../../internal/setup/migrate/testdata/users.xml",
+		"conf/users.xml":          "../../internal/command/migrate/testdata/users.xml",
 		"conf/jaas-config.xml":    "../../conf/testdata/legacy/jaas-config.xml",
 		"web/base/index.html":     "",
 		"web/extras/index.html":   "",
@@ -50,7 +50,7 @@ func oldHome(t *testing.T, config string) (conf string) {
 func TestMigratedConfigurationsRun(t *testing.T) {
 	testkit.Slow(t)
 	const legacy = "../../conf/testdata/legacy/"
-	files, err := filepath.Glob("../../internal/setup/migrate/testdata/[2de]*.xml")
+	files, err := filepath.Glob("../../internal/command/migrate/testdata/[2de]*.xml")
 	if err != nil || len(files) < 9 {
 		t.Fatal(files, err)
 	}
@@ -106,7 +106,7 @@ func TestMigrationPage(t *testing.T) {
 	}
 	port := strconv.Itoa(freeport.New(t))
 	t.Setenv("GATEWAY_OPTS", "-Dhost=127.0.0.1 -Dport="+port)
-	t.Chdir(oldHome(t, "../../internal/setup/migrate/testdata/2014-09.xml"))
+	t.Chdir(oldHome(t, "../../internal/command/migrate/testdata/2014-09.xml"))
 	for _, s := range steps[:2] {
 		p := launch(t, false, strings.Fields(s[1])...)
 		if text := p.rest(); p.exit() != 0 {
@@ -134,7 +134,7 @@ func TestMigrateToNewFolder(t *testing.T) {
 
 // What the user names as output gets the text, and stays what it is.
 func TestOutputStaysWhatItIs(t *testing.T) {
-	old := filepath.Join(oldHome(t, "../../internal/setup/migrate/testdata/2014-09.xml"), "gateway-config.xml")
+	old := filepath.Join(oldHome(t, "../../internal/command/migrate/testdata/2014-09.xml"), "gateway-config.xml")
 	t.Chdir(t.TempDir())
 	if err := errors.Join(os.WriteFile("real.xml", nil, 0o600), os.Symlink("real.xml", "link.xml"), os.Symlink(os.DevNull, "nowhere")); err != nil {
 		t.Fatal(err)

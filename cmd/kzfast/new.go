@@ -14,8 +14,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/kzfast/kzfast/conf"
-	"github.com/kzfast/kzfast/internal/setup/check"
-	"github.com/kzfast/kzfast/internal/setup/draft"
+	"github.com/kzfast/kzfast/internal/command/setup"
+	"github.com/kzfast/kzfast/internal/gateway/check"
 	"github.com/kzfast/kzfast/internal/util/outfile"
 )
 
@@ -104,7 +104,7 @@ func writeDraft(cmd *cobra.Command, file string, f newFlags, defaults conf.Defau
 	}
 	asked := !f.firewall && !f.floating && !slices.ContainsFunc(planFlags, func(name string) bool { return name != "firewall" && cmd.Flags().Changed(name) })
 	asRun := file == "-" // which shows what 'kzfast run' uses
-	plan := &draft.Plan{Firewall: f.firewall, Floating: f.floating, Defaults: defaults, Portable: true, KeepForwarded: asRun, Reachable: !asRun}
+	plan := &setup.Plan{Firewall: f.firewall, Floating: f.floating, Defaults: defaults, Portable: true, KeepForwarded: asRun, Reachable: !asRun}
 	plan.IsForFile = !asRun
 	var err error
 	if asked {
@@ -135,7 +135,7 @@ func writeDraft(cmd *cobra.Command, file string, f newFlags, defaults conf.Defau
 			_, _ = fmt.Fprintf(cmd.ErrOrStderr(), "'kzfast run' uses this only with --defaults %s. To see what it uses without, add --defaults %s here.\n", defaults, conf.Defaults13)
 		}
 		if plan.NeedsKeyFile() {
-			fmt.Fprintf(cmd.ErrOrStderr(), "It needs a key beside it: kzfast keys --make %s\n", draft.KeyFile)
+			fmt.Fprintf(cmd.ErrOrStderr(), "It needs a key beside it: kzfast keys --make %s\n", setup.KeyFile)
 		}
 		if plan.ForDevelopment() {
 			fmt.Fprintf(cmd.ErrOrStderr(), "It needs a certificate beside it: kzfast certs --make %s\n", strings.Join(plan.Certified(), " "))
@@ -157,7 +157,7 @@ func writeDraft(cmd *cobra.Command, file string, f newFlags, defaults conf.Defau
 }
 
 // writeFiles writes the text of a plan and all that belongs beside it, and says what to do with them.
-func writeFiles(out io.Writer, file, text string, p *draft.Plan, force bool) error {
+func writeFiles(out io.Writer, file, text string, p *setup.Plan, force bool) error {
 	dir, checked := filepath.Dir(file), []string{file}
 	if p.Trusted() != nil { // first, since it may be refused
 		if err := writeTrusted(filepath.Join(dir, p.TrustedFile()), p.Trusted(), force); err != nil {
@@ -173,8 +173,8 @@ func writeFiles(out io.Writer, file, text string, p *draft.Plan, force bool) err
 		if err := writeInner(dir, p); err != nil {
 			return err
 		}
-		checked = append(checked, filepath.Join(dir, draft.InnerFile))
-		written = append([]string{file, draft.InnerFile, draft.ReverseKeyFile}, beside...)
+		checked = append(checked, filepath.Join(dir, setup.InnerFile))
+		written = append([]string{file, setup.InnerFile, setup.ReverseKeyFile}, beside...)
 		if p.Trusted() != nil {
 			written = append(written, p.TrustedFile())
 		}
@@ -204,7 +204,7 @@ func writeConfiguration(file, text string) error {
 
 func usualFile(firewall bool) string {
 	if firewall {
-		return draft.OuterFile
+		return setup.OuterFile
 	}
 	return "member.xml"
 }
@@ -235,11 +235,11 @@ func mayWrite(file string, force bool) error {
 
 // writeBeside writes the secrets that the configuration names. Those that exist are used as they
 // are: other members or clients may know them.
-func writeBeside(dir string, p *draft.Plan, force bool) (names []string, err error) {
+func writeBeside(dir string, p *setup.Plan, force bool) (names []string, err error) {
 	if p.NeedsKeyFile() {
-		names = append(names, draft.KeyFile)
-		if !exists(dir, draft.KeyFile) {
-			key := filepath.Join(dir, draft.KeyFile)
+		names = append(names, setup.KeyFile)
+		if !exists(dir, setup.KeyFile) {
+			key := filepath.Join(dir, setup.KeyFile)
 			if _, err := conf.MakeKeyFile(key); err != nil {
 				return nil, err
 			}

@@ -11,7 +11,7 @@ import (
 
 	"golang.org/x/term"
 
-	"github.com/kzfast/kzfast/internal/setup/draft"
+	"github.com/kzfast/kzfast/internal/command/setup"
 )
 
 // A dialog asks in plain lines, which every terminal, screen reader and pipe can take.
@@ -59,7 +59,7 @@ const (
 )
 
 // complete asks for all answers. One that is wrong is explained and asked for again.
-func (d *dialog) complete(p *draft.Plan) error {
+func (d *dialog) complete(p *setup.Plan) error {
 	if err := d.ask(askBehind, "echo", "echo", p.Behind); err != nil {
 		return err
 	}
@@ -74,15 +74,15 @@ func (d *dialog) complete(p *draft.Plan) error {
 	}
 	for {
 		err := d.rest(p)
-		var f *draft.FrontError
+		var f *setup.FrontError
 		if !errors.As(err, &f) {
 			return err
 		}
 	}
 }
 
-// rest asks from the front on, and fails with a [draft.FrontError] when that has to be asked for again.
-func (d *dialog) rest(p *draft.Plan) error {
+// rest asks from the front on, and fails with a [setup.FrontError] when that has to be asked for again.
+func (d *dialog) rest(p *setup.Plan) error {
 	usual := p.Usual()
 	scheme, _, _ := strings.Cut(usual, "://")
 	err := d.ask(fmt.Sprintf(askFront, usual, scheme+"s://gw.example.com/"), usual, usual, p.Front)
@@ -119,12 +119,12 @@ func (d *dialog) ask(question, called, standard string, take func(string) error)
 		}
 		answer = cmp.Or(answer, standard)
 		err := take(answer)
-		var f *draft.FrontError
+		var f *setup.FrontError
 		if err == nil || end != nil {
 			return err
 		}
 		fmt.Fprintf(d.out, "   %v.\n", err)
-		if c, ok := errors.AsType[*draft.Correction](err); ok {
+		if c, ok := errors.AsType[*setup.Correction](err); ok {
 			called, standard = c.Answer, c.Answer
 		}
 		if errors.As(err, &f) {

@@ -9,7 +9,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/kzfast/kzfast/internal/setup/draft"
+	"github.com/kzfast/kzfast/internal/command/setup"
 	"github.com/kzfast/kzfast/internal/util/outfile"
 )
 
@@ -18,34 +18,34 @@ func mayWriteBoth(outer string, force bool) error {
 	switch name := filepath.Base(outer); {
 	case isStream(outer):
 		return errors.New("--firewall writes several files, so it cannot write to a stream; name a file, or none")
-	case name == draft.InnerFile || name == draft.ReverseKeyFile:
+	case name == setup.InnerFile || name == setup.ReverseKeyFile:
 		return fmt.Errorf("%s is the inner gateway's file; choose another name for the outer gateway's file", name)
 	}
 	if err := mayWrite(outer, force); err != nil {
 		return err
 	}
-	if err := outfile.CheckOutput(filepath.Join(filepath.Dir(outer), draft.InnerFile), force); err != nil {
+	if err := outfile.CheckOutput(filepath.Join(filepath.Dir(outer), setup.InnerFile), force); err != nil {
 		return fmt.Errorf("%w; use another directory, or add --force", err)
 	}
 	return nil
 }
 
 // writeInner writes the inner gateway's configuration and key. It keeps an existing key, which running gateways may use.
-func writeInner(dir string, p *draft.Plan) error {
+func writeInner(dir string, p *setup.Plan) error {
 	text, err := p.InnerText()
 	if err != nil {
 		return err
 	}
-	if !exists(dir, draft.ReverseKeyFile) {
-		key := filepath.Join(dir, draft.ReverseKeyFile)
-		if err := writeNew(key, draft.NewReverseKey(), 0o600); err != nil {
+	if !exists(dir, setup.ReverseKeyFile) {
+		key := filepath.Join(dir, setup.ReverseKeyFile)
+		if err := writeNew(key, setup.NewReverseKey(), 0o600); err != nil {
 			return err
 		}
 		if err := shareSecret(key); err != nil {
 			return err
 		}
 	}
-	return writeConfiguration(filepath.Join(dir, draft.InnerFile), text)
+	return writeConfiguration(filepath.Join(dir, setup.InnerFile), text)
 }
 
 // writeTrusted writes the certificates that the inner gateway must trust, unless the file already contains them.
@@ -60,8 +60,8 @@ func writeTrusted(file string, text []byte, force bool) error {
 }
 
 // deploymentNotes lists the files that each side of the firewall needs, with warnings about their connection.
-func deploymentNotes(outer string, beside []string, p *draft.Plan) string {
-	outside, inside := []string{filepath.Base(outer)}, []string{draft.InnerFile, draft.ReverseKeyFile}
+func deploymentNotes(outer string, beside []string, p *setup.Plan) string {
+	outside, inside := []string{filepath.Base(outer)}, []string{setup.InnerFile, setup.ReverseKeyFile}
 	outside = append(outside, slices.DeleteFunc(slices.Clone(beside), func(name string) bool { return name == p.TrustedFile() })...)
 	if p.TrustedFile() != "" {
 		inside = append(inside, p.TrustedFile())

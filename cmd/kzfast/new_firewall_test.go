@@ -13,8 +13,8 @@ import (
 
 	"github.com/kzfast/kzfast/conf"
 	"github.com/kzfast/kzfast/internal/certs"
-	"github.com/kzfast/kzfast/internal/setup/check"
-	"github.com/kzfast/kzfast/internal/setup/draft"
+	"github.com/kzfast/kzfast/internal/command/setup"
+	"github.com/kzfast/kzfast/internal/gateway/check"
 )
 
 func contentOf(t *testing.T, file string) string {
@@ -96,7 +96,7 @@ func TestNewAsksAboutFirewall(t *testing.T) {
 		told := false
 		d := &dialog{in: bufio.NewReader(strings.NewReader(test.answers)), out: &out, watched: test.watched}
 		d.firewall = func(is bool) error { told = is; return nil }
-		p := new(draft.Plan)
+		p := new(setup.Plan)
 		err := d.complete(p)
 		if err != nil || p.Port() != "9000" || p.Firewall != test.firewall || told != test.firewall || strings.Contains(out.String(), "firewall") != test.asked {
 			t.Errorf("%s: %v, firewall %v:\n%s", test.name, err, p.Firewall, out.String())

@@ -8,7 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/kzfast/kzfast/internal/setup/draft"
+	"github.com/kzfast/kzfast/internal/command/setup"
 )
 
 // newFlags are the flags that describe a gateway to 'kzfast new' and 'kzfast run'.
@@ -20,7 +20,7 @@ type newFlags struct {
 	locationPaths, dnsRetention, conventions, stickyCookie     string
 	forwardAuth, forwardAuthPath                               string
 	forwardAuthHeaders                                         []string
-	acme                                                       draft.ACME
+	acme                                                       setup.ACME
 	firewall, sticky, noRedirect, compression, floating, force bool
 	named                                                      bool // The FILE argument was given.
 }
@@ -90,7 +90,7 @@ func setAll(values []flagValue) error {
 }
 
 // complete applies the flags to p, in the order that the plan requires.
-func (f *newFlags) complete(p *draft.Plan) error {
+func (f *newFlags) complete(p *setup.Plan) error {
 	if err := f.completeRoutes(p); err != nil {
 		return err
 	}
@@ -139,7 +139,7 @@ func (f *newFlags) complete(p *draft.Plan) error {
 }
 
 // completeRoutes applies --behind and --files to p. Without either, the gateway is an echo server.
-func (f *newFlags) completeRoutes(p *draft.Plan) error {
+func (f *newFlags) completeRoutes(p *setup.Plan) error {
 	if len(f.files) > 1 {
 		return fmt.Errorf("--files is given %d times; name one directory, or write a configuration file", len(f.files))
 	}

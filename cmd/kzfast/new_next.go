@@ -5,7 +5,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"github.com/kzfast/kzfast/internal/setup/draft"
+	"github.com/kzfast/kzfast/internal/command/setup"
 )
 
 // What the service of our packages runs, and where it may write.
@@ -15,7 +15,7 @@ const (
 )
 
 // nextCommands says what to do with a configuration that has been written, and the files beside it.
-func nextCommands(file string, beside []string, p *draft.Plan) string {
+func nextCommands(file string, beside []string, p *setup.Plan) string {
 	var b strings.Builder
 	say := func(what string, commands ...string) {
 		fmt.Fprintf(&b, "\n%s:\n\n  %s\n", what, strings.Join(commands, "\n  "))
@@ -31,7 +31,7 @@ func nextCommands(file string, beside []string, p *draft.Plan) string {
 	if p.Firewall {
 		gateway, members = "outer gateway", "outer members"
 		reload = "kzfast reload --config FILE"
-		beside = append([]string{draft.ReverseKeyFile}, beside...)
+		beside = append([]string{setup.ReverseKeyFile}, beside...)
 		b.WriteString(deploymentNotes(file, beside, p))
 	}
 	switch {
@@ -66,9 +66,9 @@ func nextCommands(file string, beside []string, p *draft.Plan) string {
 	}
 	switch {
 	case p.Firewall && p.Named():
-		say("Start the inner gateway, behind the firewall", "kzfast -config "+draft.InnerFile)
+		say("Start the inner gateway, behind the firewall", "kzfast -config "+setup.InnerFile)
 	case p.Firewall:
-		say("Start the inner gateway, in its own terminal", "kzfast -config "+quoted(filepath.Join(filepath.Dir(file), draft.InnerFile)))
+		say("Start the inner gateway, in its own terminal", "kzfast -config "+quoted(filepath.Join(filepath.Dir(file), setup.InnerFile)))
 	}
 	say("Connect, from another terminal", connectCommand(filepath.Dir(file), p))
 	say(changed, reload)
@@ -76,7 +76,7 @@ func nextCommands(file string, beside []string, p *draft.Plan) string {
 }
 
 // connectCommand is a command that tries the gateway of a plan whose certificates are in dir.
-func connectCommand(dir string, p *draft.Plan) string {
+func connectCommand(dir string, p *setup.Plan) string {
 	p = p.Services()[0]
 	command := "kzfast client "
 	if p.Back().HTTP() {

@@ -9,7 +9,7 @@ import (
 	"github.com/google/pprof/driver"
 	"github.com/spf13/cobra"
 
-	"github.com/kzfast/kzfast/internal/admin/cli"
+	"github.com/kzfast/kzfast/internal/command/cli"
 	"github.com/kzfast/kzfast/internal/util/profiles"
 )
 

@@ -8,7 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/kzfast/kzfast/conf"
-	"github.com/kzfast/kzfast/internal/admin/cli"
+	"github.com/kzfast/kzfast/internal/command/cli"
 )
 
 // configFlags are what says which configuration is meant.

@@ -12,7 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/kzfast/kzfast/conf"
-	"github.com/kzfast/kzfast/internal/admin/cli"
+	"github.com/kzfast/kzfast/internal/command/cli"
 )
 
 const aboutRun = `Run a gateway in the foreground, from a configuration file or from the flags of 'kzfast new':

@@ -17,8 +17,8 @@ import (
 
 	"github.com/kzfast/kzfast/conf"
 	"github.com/kzfast/kzfast/internal/certs"
-	"github.com/kzfast/kzfast/internal/setup/check"
-	"github.com/kzfast/kzfast/internal/setup/draft"
+	"github.com/kzfast/kzfast/internal/command/setup"
+	"github.com/kzfast/kzfast/internal/gateway/check"
 	"github.com/kzfast/kzfast/internal/testutil/freeport"
 )
 
@@ -57,9 +57,9 @@ func TestContainerIsOperatedFromTheEnvironment(t *testing.T) {
 }
 
 // planFromFlags returns what a command line of run or new describes.
-func planFromFlags(defaults conf.DefaultsVersion, line string) (*draft.Plan, error) {
+func planFromFlags(defaults conf.DefaultsVersion, line string) (*setup.Plan, error) {
 	var f newFlags
-	cmd, p := new(cobra.Command), &draft.Plan{Defaults: defaults}
+	cmd, p := new(cobra.Command), &setup.Plan{Defaults: defaults}
 	f.add(cmd)
 	if err := cmd.ParseFlags(strings.Fields(line)); err != nil {
 		return nil, err

@@ -13,7 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/kzfast/kzfast/conf"
-	"github.com/kzfast/kzfast/internal/setup/draft"
+	"github.com/kzfast/kzfast/internal/command/setup"
 )
 
 // filelessFlags describe a gateway that has no configuration file.
@@ -47,7 +47,7 @@ func (f *filelessFlags) configure(o *conf.Options, notes io.Writer) (name string
 		return "", errors.New("--firewall needs two gateways that share a key; write their files with 'kzfast new --firewall', and run each with --config")
 	}
 	// Commands from before --trusted-proxies may run behind a proxy that sets X-Real-IP or X-Forwarded-Prefix itself.
-	p := &draft.Plan{Wildcard: true, KeepForwarded: true, Defaults: o.Defaults, KeyInEnvironment: conf.ClusterKeyText() != ""}
+	p := &setup.Plan{Wildcard: true, KeepForwarded: true, Defaults: o.Defaults, KeyInEnvironment: conf.ClusterKeyText() != ""}
 	if f.notes, err = f.completeRepeated(p); err != nil {
 		return "", err
 	}
@@ -79,7 +79,7 @@ func (f *filelessFlags) configure(o *conf.Options, notes io.Writer) (name string
 }
 
 // memberOf returns the host of a cluster that this gateway is, as the plan spells it, and "" without a cluster.
-func memberOf(p *draft.Plan, given string) (string, error) {
+func memberOf(p *setup.Plan, given string) (string, error) {
 	i := slices.IndexFunc(p.Members, func(m string) bool { return strings.EqualFold(strings.Trim(m, "[]"), strings.Trim(given, "[]")) })
 	switch {
 	case p.Discovery() != "": // With one DNS name for all members, --member is optional.
@@ -95,14 +95,14 @@ func memberOf(p *draft.Plan, given string) (string, error) {
 }
 
 // prepareData creates the data directory, with the secrets that the plan needs, and returns its absolute path.
-func (f *filelessFlags) prepareData(p *draft.Plan) (string, error) {
+func (f *filelessFlags) prepareData(p *setup.Plan) (string, error) {
 	dir, err := f.dataPath()
 	if err == nil {
 		err = os.MkdirAll(dir, 0o700)
 	}
-	if p.NeedsKeyFile() && !exists(dir, draft.KeyFile) { // A newly generated key would keep this member out of the cluster.
+	if p.NeedsKeyFile() && !exists(dir, setup.KeyFile) { // A newly generated key would keep this member out of the cluster.
 		return "", fmt.Errorf("--hosts needs the same key on all hosts; create it with 'kzfast keys --make %s' and copy it to the others, or put it into %s",
-			quoted(filepath.Join(dir, draft.KeyFile)), conf.ClusterKeyVariable)
+			quoted(filepath.Join(dir, setup.KeyFile)), conf.ClusterKeyVariable)
 	}
 	if err != nil {
 		return "", fmt.Errorf("no directory for certificates and keys: %w; name a writable one with --data-dir, or bring a certificate with --certificate", err)

@@ -5,11 +5,11 @@ import (
 	"io"
 	"log/slog"
 
-	"github.com/kzfast/kzfast/internal/setup/draft"
+	"github.com/kzfast/kzfast/internal/command/setup"
 )
 
 // port80Notes warns users who bring their own certificate that their ACME client may find its port taken.
-func port80Notes(p *draft.Plan) []string {
+func port80Notes(p *setup.Plan) []string {
 	if !p.HasCertificate() || len(p.Redirects()) == 0 {
 		return nil
 	}

@@ -4,13 +4,13 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/kzfast/kzfast/internal/setup/draft"
+	"github.com/kzfast/kzfast/internal/command/setup"
 )
 
 // completeRepeated applies the flags to p like complete, but drops the earlier values of a repeated flag that conflict
 // with its last value, and returns a note for each. Release 1.2.0 read only the last value, so such commands are in
 // use.
-func (f newFlags) completeRepeated(p *draft.Plan) (notes []string, err error) {
+func (f newFlags) completeRepeated(p *setup.Plan) (notes []string, err error) {
 	blank := *p
 	try := func() error {
 		*p = blank

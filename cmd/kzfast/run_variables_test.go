@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/kzfast/kzfast/conf"
-	"github.com/kzfast/kzfast/internal/setup/check"
+	"github.com/kzfast/kzfast/internal/gateway/check"
 )
 
 // A new flag needs a row in the table of package check, or a rollback would drop its variable silently.

@@ -11,7 +11,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"github.com/kzfast/kzfast/internal/admin/cli"
+	"github.com/kzfast/kzfast/internal/command/cli"
 )
 
 // suggestFlag says which flag may have been meant by one that does not exist.

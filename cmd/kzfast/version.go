@@ -7,7 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/kzfast/kzfast/internal/build"
+	"github.com/kzfast/kzfast/internal/util/build"
 )
 
 // version is the release.

@@ -21,7 +21,7 @@ import (
 	"github.com/kzfast/kzfast/internal/admin/access"
 	"github.com/kzfast/kzfast/internal/admin/api"
 	"github.com/kzfast/kzfast/internal/admin/record"
-	"github.com/kzfast/kzfast/internal/build"
+	"github.com/kzfast/kzfast/internal/util/build"
 )
 
 // A madeUp is a member whose gateway is made up and whose administration is real: the

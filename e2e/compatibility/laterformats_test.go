@@ -16,8 +16,8 @@ import (
 // moreToSay are a field more in everything that members tell one another, and the formats that this release only
 // reads yet.
 var moreToSay = []harness.Change{
-	{File: "internal/reload/formats/formats.go", Before: `Format{"links", 1, 2}`, After: `Format{"links", 2, 2}`},
-	{File: "internal/reload/formats/formats.go", Before: `Format{"relayed clients", 1, 2}`, After: `Format{"relayed clients", 2, 2}`},
+	{File: "internal/snapshot/formats/formats.go", Before: `Format{"links", 1, 2}`, After: `Format{"links", 2, 2}`},
+	{File: "internal/snapshot/formats/formats.go", Before: `Format{"relayed clients", 1, 2}`, After: `Format{"relayed clients", 2, 2}`},
 	{File: "cluster/greeting.go", Before: "helloName, name)\n", After: "helloName, name)\n	fields = formats.AppendText(fields, 99, \"later\")\n"},
 	{File: "cluster/heartbeat.go", Before: "return []byte{plainBeat}", After: "return []byte{plainBeat, 99, 2, plainBeat, loadedBeat}"},
 	{File: "cluster/meta.go", Before: "return formats.AppendText(append(b, m.product...), metaWrites, m.writes)",
@@ -26,7 +26,7 @@ var moreToSay = []harness.Change{
 	{File: "balance/codec.go", Before: "		dst = formats.AppendText(dst, tagManagement, uri)\n	}\n", After: "		dst = formats.AppendText(dst, tagManagement, uri)\n	}\n	dst = formats.AppendText(dst, 99, \"later\")\n"},
 	{File: "balance/codec.go", Before: "tagHasFeed, truth(e.HasFeed))\n", After: "tagHasFeed, truth(e.HasFeed))\n	dst = formats.AppendText(dst, 99, \"later\")\n"},
 	{File: "balance/arrivals.go", Before: "uint16(l.who[i].Load()))\n	}\n	return dst", After: "uint16(l.who[i].Load()))\n	}\n	return append(dst, \"later\"...)"},
-	{File: "internal/login/vouch.go", Before: "voucherCertificates, chain)\n", After: "voucherCertificates, chain)\n		b = formats.AppendText(b, 99, \"later\")\n"},
+	{File: "internal/gateway/login/vouch.go", Before: "voucherCertificates, chain)\n", After: "voucherCertificates, chain)\n		b = formats.AppendText(b, 99, \"later\")\n"},
 	{File: "internal/admin/api/member.go", Before: "type Member struct {\n", After: "type Member struct {\n	Later []string `json:\"later\"`\n"},
 }
 

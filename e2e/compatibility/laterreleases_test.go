@@ -28,7 +28,7 @@ var (
 func withFormat(release, variable string, version int) *laterRelease {
 	source := fmt.Sprintf(`package main
 
-import "github.com/kzfast/kzfast/internal/reload/formats"
+import "github.com/kzfast/kzfast/internal/snapshot/formats"
 
 func init() { formats.%[1]s.Writes, formats.%[1]s.Reads = %[2]d, %[2]d }
 `, variable, version)

@@ -60,15 +60,15 @@ func (s *succession) refused(from, to string, words ...string) {
 
 // moreState adds a field to each part of the state, and an open file.
 var moreState = []harness.Change{
-	{File: "internal/reload/snapshot/gateway/state.go", Before: "type state struct {\n", After: "type state struct {\n	Later map[string]int\n"},
+	{File: "internal/gateway/reload/upgrade/gateway/state.go", Before: "type state struct {\n", After: "type state struct {\n	Later map[string]int\n"},
 	{File: "internal/gateway/upgrade.go", Before: "&wire.State{", After: "&wire.State{Later: map[string]int{\"later\": 1}, "},
-	{File: "internal/reload/upgrade/upgrade.go", Before: "	s.LastID = session.LastID()\n",
+	{File: "internal/gateway/reload/upgrade/upgrade.go", Before: "	s.LastID = session.LastID()\n",
 		After: "	later, _ := os.Open(u.Config.File + \".later\")\n	u.onFailure(func() { later.Close() })\n	u.files = append(u.files, int(later.Fd()))\n	s.LastID = session.LastID()\n"},
-	{File: "internal/reload/upgrade/upgrade.go", Before: "	\"fmt\"\n", After: "	\"fmt\"\n	\"os\"\n"},
-	{File: "internal/reload/snapshot/gateway/state.go", Before: "type keptLoop struct {\n", After: "type keptLoop struct {\n	Later []string\n"},
-	{File: "internal/reload/upgrade/freeze.go", Before: "wire.Loop{Uptime:", After: "wire.Loop{Later: []string{\"later\"}, Uptime:"},
-	{File: "internal/listeners/accept/kept.go", Before: "type KeptStream struct {\n", After: "type KeptStream struct {\n	Later bool\n"},
-	{File: "internal/listeners/accept/kept.go", Before: "	var s KeptStream\n	ok := false\n", After: "	s := KeptStream{Later: true}\n	ok := false\n"},
+	{File: "internal/gateway/reload/upgrade/upgrade.go", Before: "	\"fmt\"\n", After: "	\"fmt\"\n	\"os\"\n"},
+	{File: "internal/gateway/reload/upgrade/gateway/state.go", Before: "type keptLoop struct {\n", After: "type keptLoop struct {\n	Later []string\n"},
+	{File: "internal/gateway/reload/upgrade/freeze.go", Before: "wire.Loop{Uptime:", After: "wire.Loop{Later: []string{\"later\"}, Uptime:"},
+	{File: "internal/gateway/listeners/accept/kept.go", Before: "type KeptStream struct {\n", After: "type KeptStream struct {\n	Later bool\n"},
+	{File: "internal/gateway/listeners/accept/kept.go", Before: "	var s KeptStream\n	ok := false\n", After: "	s := KeptStream{Later: true}\n	ok := false\n"},
 	{File: "internal/session/snapshot.go", Before: "type Kept struct {\n", After: "type Kept struct {\n	Later string\n"},
 	{File: "internal/session/snapshot.go", Before: "k = &Kept{", After: "k = &Kept{Later: \"later\", "},
 	{File: "internal/session/websocket/snapshot.go", Before: "type KeptWebSocket struct {\n", After: "type KeptWebSocket struct {\n	Later *KeptDeflate\n"},
@@ -100,9 +100,9 @@ func TestReleasesLaterStateHasMore(t *testing.T) {
 
 // retypedState changes the type of a field in the state.
 var retypedState = []harness.Change{
-	{File: "internal/reload/snapshot/gateway/state.go", Before: "	Uptime        time.Duration ", After: "	Uptime        float64 "},
-	{File: "internal/reload/upgrade/freeze.go", Before: "Uptime: w.Uptime(),", After: "Uptime: w.Uptime().Seconds(),"},
-	{File: "internal/reload/upgrade/restore.go", Before: "w.SetUptime(r.Uptime)", After: "w.SetUptime(time.Duration(r.Uptime * float64(time.Second)))"},
+	{File: "internal/gateway/reload/upgrade/gateway/state.go", Before: "	Uptime        time.Duration ", After: "	Uptime        float64 "},
+	{File: "internal/gateway/reload/upgrade/freeze.go", Before: "Uptime: w.Uptime(),", After: "Uptime: w.Uptime().Seconds(),"},
+	{File: "internal/gateway/reload/upgrade/restore.go", Before: "w.SetUptime(r.Uptime)", After: "w.SetUptime(time.Duration(r.Uptime * float64(time.Second)))"},
 }
 
 // A new release that cannot go on with what it was handed changes nothing.

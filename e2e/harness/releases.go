@@ -230,7 +230,7 @@ func LaterRelease(t *testing.T, version string, changes ...Change) string {
 		t.Fatal(err)
 	}
 	program := filepath.Join(dir, "kzfast")
-	ldflags := "-s -w -X github.com/kzfast/kzfast/internal/build.release=" + version
+	ldflags := "-s -w -X github.com/kzfast/kzfast/internal/util/build.release=" + version
 	args := []string{"-buildvcs=false", "-overlay", filepath.Join(dir, "overlay.json"), "-ldflags", ldflags, "./cmd/kzfast"}
 	if err := (Build{Name: "kzfast-" + version, Dir: "..", Args: args, Env: []string{"CGO_ENABLED=0"}}).To(program); err != nil {
 		t.Fatal(err)

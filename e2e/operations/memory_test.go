@@ -17,7 +17,7 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/e2e/harness"
-	"github.com/kzfast/kzfast/internal/memory"
+	"github.com/kzfast/kzfast/internal/util/memory"
 )
 
 var (
@@ -132,7 +132,7 @@ func TestMemberLivesAtItsMemoryLimit(t *testing.T) { // not parallel: its client
 	}
 }
 
-// TestMemoryPerClient measures the figures of internal/memory/cost.go. It opens half of the clients
+// TestMemoryPerClient measures the figures of internal/util/memory/cost.go. It opens half of the clients
 // first, so that what a member needs only once is not counted.
 func TestMemoryPerClient(t *testing.T) {
 	harness.UsePlainBuild(t)

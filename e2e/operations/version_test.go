@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/kzfast/kzfast/e2e/harness"
-	"github.com/kzfast/kzfast/internal/build"
+	"github.com/kzfast/kzfast/internal/util/build"
 )
 
 // The program, its log, its metrics and what it tells operators name the release of the source.

@@ -20,7 +20,7 @@ func TestUpgradeThatLoses(t *testing.T) {
 	t.Parallel()
 	next := harness.LaterRelease(t, "2.0.0",
 		harness.Change{File: "cluster/cluster.go", Before: "label(c.o.Name), c.mux", After: `label(c.o.Name + "2"), c.mux`},
-		harness.Change{File: "internal/reload/upgrade/restore.go", Before: "for i := range r.SessionRows {", After: "for i := range r.SessionRows[:len(r.SessionRows)/2] {"})
+		harness.Change{File: "internal/gateway/reload/upgrade/restore.go", Before: "for i := range r.SessionRows {", After: "for i := range r.SessionRows[:len(r.SessionRows)/2] {"})
 	f := harness.NewFleet(t, harness.FleetSpec{Shared: true, Cluster: []harness.Setting{{Name: "kz:key-file", Text: harness.ClusterKey(t)}}})
 	m := f.Members[0]
 	m.Install(harness.Kzfast(t))

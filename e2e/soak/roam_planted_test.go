@@ -13,8 +13,8 @@ import (
 
 // missingFence lets the messages of a displaced connection reach the backend.
 var missingFence = []harness.Change{
-	{File: "internal/resume/socketlink.go", Before: "s.dropLink().Abort()", After: "s.dropLink().SetLinkReceiver(unfenced{socket: s})"},
-	{File: "internal/resume/socketlink.go", Before: "type socketLink Socket\n", After: `type socketLink Socket
+	{File: "internal/session/resume/socketlink.go", Before: "s.dropLink().Abort()", After: "s.dropLink().SetLinkReceiver(unfenced{socket: s})"},
+	{File: "internal/session/resume/socketlink.go", Before: "type socketLink Socket\n", After: `type socketLink Socket
 
 type unfenced struct {
 	websocket.DiscardLink

@@ -51,9 +51,9 @@ func quoted(cell string) (words []string) {
 
 // gatewayFolders have the packages that turn a configuration into a running gateway, and that reload, upgrade or drain it.
 var gatewayFolders = []string{
-	"internal/run", "internal/gateway", "internal/drain",
-	"internal/backends", "internal/listeners", "internal/login", "internal/members", "internal/operators", "internal/trust", "internal/tunnels",
-	"internal/reload/catalog", "internal/reload/dryrun", "internal/reload/inplace", "internal/reload/migration", "internal/reload/snapshot", "internal/reload/upgrade",
+	"internal/command/run", "internal/gateway", "internal/gateway/drain",
+	"internal/gateway/backends", "internal/gateway/listeners", "internal/gateway/login", "internal/gateway/members", "internal/gateway/operators", "internal/gateway/trust", "internal/gateway/tunnels",
+	"internal/gateway/reload/catalog", "internal/gateway/reload/dryrun", "internal/gateway/reload/inplace", "internal/gateway/reload", "internal/gateway/reload/snapshot", "internal/gateway/reload/upgrade",
 }
 
 func isInGatewayFolder(name string) bool {
@@ -62,7 +62,7 @@ func isInGatewayFolder(name string) bool {
 
 // reach lists who may depend on a library, even indirectly, besides the [gatewayFolders].
 var reach = map[string][]string{
-	"github.com/panjf2000/gnet/v2":    {"engine", "internal/dialer", "internal/reverse", "internal/testutil/sitetest", "internal/testutil/sim/*", "internal/testutil/clustertest", "cmd/kzfast"},
+	"github.com/panjf2000/gnet/v2":    {"engine", "internal/upstream/dialer", "internal/reverse", "internal/testutil/sitetest", "internal/testutil/sim/*", "internal/testutil/clustertest", "cmd/kzfast"},
 	"github.com/hashicorp/memberlist": {"cluster", "internal/testutil/memnet", "internal/testutil/sim/*", "internal/testutil/clustertest", "cmd/kzfast"},
 }
 

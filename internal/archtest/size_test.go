@@ -19,27 +19,27 @@ const (
 
 // ceilings are the sizes of what exceeds those limits. They may only shrink.
 var ceilings = map[string]int{
-	"internal/emulation/wseclient.Conn fields":        26,
-	"internal/emulation/wseclient.Conn methods":       58,
-	"internal/front files":                            67,
-	"internal/front.KeptVisit fields":                 26,
-	"internal/front.Route fields":                     48,
-	"internal/front.exchange methods":                 95,
-	"internal/front.relay fields":                     26,
-	"internal/front.visit fields":                     32,
-	"internal/front.visit methods":                    119,
-	"internal/front/resolve.Target fields":            32,
-	"internal/service/proxy.pair methods":             102,
-	"internal/session.Request fields":                 26,
-	"internal/session.Stream methods":                 55,
-	"internal/session.Worker fields":                  31,
-	"internal/session.Worker methods":                 66,
-	"internal/session/websocket.Conn methods":         144,
-	"internal/session/websocket.KeptWebSocket fields": 27,
-	"internal/upstream.Endpoint methods":              55,
-	"internal/upstream.Lease methods":                 60,
-	"internal/upstream.Options fields":                29,
-	"internal/upstream.Pool methods":                  98,
+	"internal/session/emulation/wseclient.Conn fields":  26,
+	"internal/session/emulation/wseclient.Conn methods": 58,
+	"internal/front files":                              67,
+	"internal/front.KeptVisit fields":                   26,
+	"internal/front.Route fields":                       48,
+	"internal/front.exchange methods":                   95,
+	"internal/front.relay fields":                       26,
+	"internal/front.visit fields":                       32,
+	"internal/front.visit methods":                      119,
+	"internal/front/resolve.Target fields":              32,
+	"internal/service/proxy.pair methods":               102,
+	"internal/session.Request fields":                   26,
+	"internal/session.Stream methods":                   55,
+	"internal/session.Worker fields":                    31,
+	"internal/session.Worker methods":                   66,
+	"internal/session/websocket.Conn methods":           144,
+	"internal/session/websocket.KeptWebSocket fields":   27,
+	"internal/upstream.Endpoint methods":                55,
+	"internal/upstream.Lease methods":                   60,
+	"internal/upstream.Options fields":                  29,
+	"internal/upstream.Pool methods":                    98,
 }
 
 // A size is that of a type.
@@ -58,7 +58,7 @@ func TestSizes(t *testing.T) {
 			t.Errorf("%s has %d %s; %d are the most: cut it by subject", name, n, what, most)
 		}
 	}
-	roots := append([]string{"internal/admin", "internal/session", "internal/emulation", "internal/front", "internal/service/proxy", "internal/upstream"}, gatewayFolders...)
+	roots := append([]string{"internal/admin", "internal/session", "internal/session/emulation", "internal/front", "internal/service/proxy", "internal/upstream"}, gatewayFolders...)
 	for _, folder := range foldersBelow(t, roots...) {
 		files, types := measure(t, folder)
 		check(folder, "files", files, maxFiles)

@@ -7,7 +7,7 @@ import (
 	"regexp"
 	"unicode/utf8"
 
-	"github.com/kzfast/kzfast/internal/util/textfile"
+	"github.com/kzfast/kzfast/internal/util/fileutil"
 )
 
 // A block is one PEM block (RFC 7468): a certificate, a key or something else.
@@ -34,7 +34,7 @@ var knownLabel = regexp.MustCompile(`^((TRUSTED|X509|NEW|RSA|EC|DSA|DH|ENCRYPTED
 // ascii strips the zero bytes of UTF-16 and normalizes line ends to \n. Text around the blocks may be in any encoding, or in
 // several, since Windows appends UTF-16 to any file.
 func ascii(text []byte) []byte {
-	return textfile.Lines(bytes.ReplaceAll(text, []byte{0}, nil))
+	return fileutil.Lines(bytes.ReplaceAll(text, []byte{0}, nil))
 }
 
 func atLine(line int) string { return fmt.Sprintf(":%d", line) }

@@ -10,7 +10,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/kzfast/kzfast/internal/util/textfile"
+	"github.com/kzfast/kzfast/internal/util/fileutil"
 	"github.com/kzfast/kzfast/internal/util/watch"
 )
 
@@ -229,7 +229,7 @@ func (x *file) read(seen hash.Hash, readFile reader) (contents, error) {
 	password := o.Password
 	if o.PasswordFile != "" {
 		var err error
-		if password, err = textfile.FirstLine(data[2]); err != nil {
+		if password, err = fileutil.FirstLine(data[2]); err != nil {
 			return fail(o.PasswordFile, err)
 		}
 	}
@@ -269,7 +269,7 @@ func readInherited(files map[string][]byte) reader {
 
 // readFile reads a regular file of bounded size.
 func readFile(file string) ([]byte, error) {
-	data, err := textfile.ReadRegularText(file, maxFileBytes+1)
+	data, err := fileutil.ReadRegularText(file, maxFileBytes+1)
 	if len(data) > maxFileBytes {
 		return nil, fmt.Errorf("it is larger than %d bytes", maxFileBytes)
 	}

@@ -4,9 +4,9 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/kzfast/kzfast/internal/clientlimit"
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/session/clientlimit"
 )
 
 // Admission is the series of checks (network, rate, origin, login and so on) that every request passes in

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/internal/session"
-	"github.com/kzfast/kzfast/internal/session/httpsite"
+	"github.com/kzfast/kzfast/internal/session/loophttp"
 	"github.com/kzfast/kzfast/internal/transport"
 	"github.com/kzfast/kzfast/internal/util/splice"
 	"github.com/kzfast/kzfast/wsproto"
@@ -244,7 +244,7 @@ func (s bridgedServer) recordStart() {
 	if rc.handler == nil {
 		return
 	}
-	if ticket := rc.handler.Outcomes().Start(httpsite.OriginOf(rc)); rc.frames.state == passOpen {
+	if ticket := rc.handler.Outcomes().Start(loophttp.OriginOf(rc)); rc.frames.state == passOpen {
 		rc.frames.ticket = ticket
 	}
 }
@@ -257,7 +257,7 @@ func (s bridgedServer) recordEnd(code wsproto.Code) {
 		return
 	}
 	if !rc.hasClientClosed() && !rc.client.SawEOF && !rc.frames.closing() {
-		rc.handler.Outcomes().End(rc.frames.ticket, httpsite.OriginOf(rc), uint16(code), rc.Age())
+		rc.handler.Outcomes().End(rc.frames.ticket, loophttp.OriginOf(rc), uint16(code), rc.Age())
 	}
 	rc.frames.ticket = 0
 }

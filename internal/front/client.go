@@ -3,9 +3,9 @@ package front
 import (
 	"net/netip"
 
-	"github.com/kzfast/kzfast/internal/clientlimit"
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
-	"github.com/kzfast/kzfast/internal/session/httpsite"
+	"github.com/kzfast/kzfast/internal/session/clientlimit"
+	"github.com/kzfast/kzfast/internal/session/loophttp"
 	"github.com/kzfast/kzfast/internal/transport"
 )
 
@@ -34,13 +34,13 @@ func (x *exchange) findClient(r *http1.Request) {
 // A companion is a resource reserved for one client, such as a backend connection authenticated by NTLM, together with
 // that client's address.
 type companion struct {
-	httpsite.Companion
+	loophttp.Companion
 	client netip.Addr
 }
 
 // Attach ties the resource c to the client's connection, so that both are closed together. It closes the resource that
 // c replaces.
-func (rc *requestContext) Attach(c httpsite.Companion) {
+func (rc *requestContext) Attach(c loophttp.Companion) {
 	if former := rc.Attached(); former != nil && former != c {
 		former.Close()
 	}
@@ -49,7 +49,7 @@ func (rc *requestContext) Attach(c httpsite.Companion) {
 
 // Attached returns the resource, such as an authenticated backend connection, that Attach has tied to the client's
 // connection, or nil.
-func (rc *requestContext) Attached() httpsite.Companion {
+func (rc *requestContext) Attached() loophttp.Companion {
 	if rc.x.companion == nil {
 		return nil
 	}

@@ -12,19 +12,19 @@ import (
 
 	"github.com/kzfast/kzfast/internal/httpproto/compression"
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
-	"github.com/kzfast/kzfast/internal/session/httpsite"
+	"github.com/kzfast/kzfast/internal/session/loophttp"
 	"github.com/kzfast/kzfast/internal/testutil/integrity"
 	"github.com/kzfast/kzfast/internal/testutil/testkit"
 )
 
 // An eagerSite writes zeros whenever its client has room. They compress so well that no client is slow to read them.
 type eagerSite struct {
-	httpsite.NopRequestHandler
-	visit  httpsite.RequestContext
+	loophttp.NopRequestHandler
+	visit  loophttp.RequestContext
 	pieces int
 }
 
-func (s *eagerSite) Serve(v httpsite.RequestContext) httpsite.RequestHandler { s.visit = v; return s }
+func (s *eagerSite) Serve(v loophttp.RequestContext) loophttp.RequestHandler { s.visit = v; return s }
 
 func (s *eagerSite) Body([]byte, bool) {
 	s.visit.Respond(200, []byte("OK"), []http1.Field{{Name: []byte("Content-Type"), Value: []byte("text/plain")}}, true)
@@ -69,14 +69,14 @@ func TestCompressionTakesTwoPiecesPerTurn(t *testing.T) {
 }
 
 // A manualSite leaves the response to the test.
-type manualSite struct{ visit httpsite.RequestContext }
+type manualSite struct{ visit loophttp.RequestContext }
 
-func (s *manualSite) Serve(v httpsite.RequestContext) httpsite.RequestHandler {
+func (s *manualSite) Serve(v loophttp.RequestContext) loophttp.RequestHandler {
 	s.visit = v
-	return httpsite.NopRequestHandler{}
+	return loophttp.NopRequestHandler{}
 }
 
-func askForGzip(w *Worker) (*tape, httpsite.RequestContext) {
+func askForGzip(w *Worker) (*tape, loophttp.RequestContext) {
 	site := new(manualSite)
 	route := pageRoute(site, nil)
 	route.Compresses = true
@@ -85,7 +85,7 @@ func askForGzip(w *Worker) (*tape, httpsite.RequestContext) {
 	return c, site.visit
 }
 
-func respondUnsized(v httpsite.RequestContext, media string, chunked bool) {
+func respondUnsized(v loophttp.RequestContext, media string, chunked bool) {
 	fields := []http1.Field{{Name: []byte("Content-Type"), Value: []byte(media)}}
 	if chunked {
 		fields = append(fields, chunkedEncoding)
@@ -171,7 +171,7 @@ func TestPendingHeadLeavesWithoutABody(t *testing.T) {
 		case "cut":
 			v.Cut()
 		case "snapshot":
-			v.(httpsite.Snapshotter).Snapshot(nil)
+			v.(loophttp.Snapshotter).Snapshot(nil)
 		}
 		if got := c.text(); !strings.HasPrefix(got, "HTTP/1.1 200") || !strings.Contains(got, "gzip") {
 			t.Errorf("%s: got %q", event, got)

@@ -3,7 +3,7 @@ package front
 import (
 	"github.com/kzfast/kzfast/internal/httpproto/compression"
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
-	"github.com/kzfast/kzfast/internal/session/httpsite"
+	"github.com/kzfast/kzfast/internal/session/loophttp"
 	"github.com/kzfast/kzfast/internal/util/buffers"
 )
 
@@ -125,7 +125,7 @@ func (rc *requestContext) postponeEnd() bool {
 	if rc.encoding == nil || rc.encoding.backlog == nil {
 		return false
 	}
-	rc.encoding.ended, rc.handler = true, httpsite.NopRequestHandler{}
+	rc.encoding.ended, rc.handler = true, loophttp.NopRequestHandler{}
 	return true
 }
 

@@ -13,7 +13,7 @@
 //   - admission.go, rules.go, owners.go and refusalresponse.go: the access checks, which every protocol runs by
 //     calling admit.
 //   - answer.go: the responses that the gateway generates itself, and the outcome that every step returns.
-//   - handler.go and requestcontext.go: a request at an HTTP handler ([httpsite.Handler]). The type [requestContext] combines
+//   - handler.go and requestcontext.go: a request at an HTTP handler ([loophttp.Handler]). The type [requestContext] combines
 //     net/http's ResponseWriter and request body.
 //   - upgrade.go: a WebSocket handshake, after which package session owns the connection. backendhandshake.go waits for
 //     the backend's 101 first, if the response depends on it.

@@ -3,7 +3,7 @@ package front
 import (
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/session"
-	"github.com/kzfast/kzfast/internal/session/httpsite"
+	"github.com/kzfast/kzfast/internal/session/loophttp"
 )
 
 // A DryRun traces a request through a worker without side effects, for "kzfast explain". The worker parses, routes and
@@ -16,11 +16,11 @@ type DryRun interface {
 	Login(route *Route, client Client, authorization []byte) (l Login, now bool)
 	// AuthServer returns the response of the route's [ForwardAuth] server to v. If the status is 0, the request goes no
 	// further.
-	AuthServer(route *Route, v httpsite.Requester) (status int, fields []http1.Field)
+	AuthServer(route *Route, v loophttp.Requester) (status int, fields []http1.Field)
 	// Balance simulates the choice of a cluster member for the request q, and writes it into a.
 	Balance(route *Route, q *Query, a *Decision)
 	// Serve is called instead of the route's HTTP handler, and returns the request handler for further events.
-	Serve(route *Route, rc httpsite.RequestContext) httpsite.RequestHandler
+	Serve(route *Route, rc loophttp.RequestContext) loophttp.RequestHandler
 	// Open is called where a real request would start a session, a relay to another member, or a reverse tunnel.
 	Open(route *Route, r *session.Request)
 }

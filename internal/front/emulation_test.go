@@ -4,7 +4,7 @@ import (
 	"reflect"
 	"time"
 
-	"github.com/kzfast/kzfast/internal/emulation"
+	"github.com/kzfast/kzfast/internal/session/emulation"
 	"github.com/kzfast/kzfast/wsproto/wse"
 )
 

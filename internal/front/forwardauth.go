@@ -8,7 +8,7 @@ import (
 	"github.com/kzfast/kzfast/internal/httpproto/headers"
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/httpproto/httpxe"
-	"github.com/kzfast/kzfast/internal/session/httpsite"
+	"github.com/kzfast/kzfast/internal/session/loophttp"
 )
 
 // A ForwardAuth configures an external server that authorizes each request of a route, like nginx's auth_request. It
@@ -24,7 +24,7 @@ type ForwardAuth struct {
 	Timeout  time.Duration // Timeout is the longest wait for the server's response.
 	// Send sends a request to the authentication server, and returns the handler that proxies it, or nil on immediate
 	// failure.
-	Send func(httpsite.Requester) httpsite.RequestHandler
+	Send func(loophttp.Requester) loophttp.RequestHandler
 }
 
 // NeedsLogin reports whether the clients of r have to authenticate, with a realm or with an authentication server.

@@ -2,9 +2,9 @@ package front
 
 import (
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
-	"github.com/kzfast/kzfast/internal/resume"
 	"github.com/kzfast/kzfast/internal/session"
-	"github.com/kzfast/kzfast/internal/session/httpsite"
+	"github.com/kzfast/kzfast/internal/session/loophttp"
+	"github.com/kzfast/kzfast/internal/session/resume"
 )
 
 // serveHTTP runs the access checks on a request for an HTTP handler, such as the proxy or the file server, and passes
@@ -70,7 +70,7 @@ func (x *exchange) startHandler(req *request) outcome {
 
 // afterHandlerCall continues serving req after the initial call to the HTTP handler, which has returned the given request
 // handler, or nil if its response is complete. It either finishes the response or starts forwarding the request body.
-func (x *exchange) afterHandlerCall(rc *requestContext, req *request, handler httpsite.RequestHandler) outcome {
+func (x *exchange) afterHandlerCall(rc *requestContext, req *request, handler loophttp.RequestHandler) outcome {
 	rc.request = nil
 	switch {
 	case rc.call == callReplied, rc.call == callActive && handler == nil:
@@ -81,7 +81,7 @@ func (x *exchange) afterHandlerCall(rc *requestContext, req *request, handler ht
 	case rc.call == callActive:
 		rc.handler = handler
 	default: // The handler has already ended or aborted the response.
-		rc.handler = httpsite.NopRequestHandler{}
+		rc.handler = loophttp.NopRequestHandler{}
 	}
 	if x.rc == rc {
 		rc.forwardEarly(req)
@@ -116,7 +116,7 @@ func (x *exchange) newRequestContext(req *request) *requestContext {
 	w, route, head := x.w, req.route, req.Head
 	rc := w.takeRequestContext()
 	rc.x, rc.request, rc.user, rc.delivery = x, &req.Request, req.Principal, *req.delivery
-	x.rc, rc.handler = rc, httpsite.NopRequestHandler{}
+	x.rc, rc.handler = rc, loophttp.NopRequestHandler{}
 	rc.beginCall()
 	rc.target, rc.maxBody = req.target.Append(rc.target), maxBodyOf(route, req.owners)
 	rc.body, rc.http10, rc.wantsUpgrade = http1.BodyOf(head), head.Minor == 0, req.purpose == forSession
@@ -157,7 +157,7 @@ func (x *exchange) newRequestContext(req *request) *requestContext {
 
 // callHandler passes the request to the route's HTTP handler, or to the [DryRun] if there is one. It returns the request
 // handler for further events.
-func (w *Worker) callHandler(route *Route, rc *requestContext) httpsite.RequestHandler {
+func (w *Worker) callHandler(route *Route, rc *requestContext) loophttp.RequestHandler {
 	if w.dry != nil {
 		return w.dry.Serve(route, rc)
 	}

@@ -2,7 +2,7 @@ package front
 
 import (
 	"github.com/kzfast/kzfast/internal/session"
-	"github.com/kzfast/kzfast/internal/session/httpsite"
+	"github.com/kzfast/kzfast/internal/session/loophttp"
 )
 
 // An HTTP handler may end its request from inside a callback, while the caller still uses the request's state. Such an
@@ -58,9 +58,9 @@ func (w *Worker) abortInterruptedCall() {
 	}
 }
 
-// proxy returns the request's handler if that is a [httpsite.Proxy], and otherwise nil.
-func (rc *requestContext) proxy() httpsite.Proxy {
-	p, _ := rc.handler.(httpsite.Proxy)
+// proxy returns the request's handler if that is a [loophttp.Proxy], and otherwise nil.
+func (rc *requestContext) proxy() loophttp.Proxy {
+	p, _ := rc.handler.(loophttp.Proxy)
 	return p
 }
 

@@ -6,15 +6,15 @@ import (
 	"testing"
 
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
-	"github.com/kzfast/kzfast/internal/session/httpsite"
+	"github.com/kzfast/kzfast/internal/session/loophttp"
 )
 
 // A hastySite ends its visits in its method of that name.
 type hastySite struct {
-	httpsite.NopRequestHandler
+	loophttp.NopRequestHandler
 	in    string
-	end   func(httpsite.RequestContext)
-	visit httpsite.RequestContext
+	end   func(loophttp.RequestContext)
+	visit loophttp.RequestContext
 	ended bool
 	late  []string // the calls that it has got after the end
 }
@@ -28,7 +28,7 @@ func (s *hastySite) called(method string) {
 	}
 }
 
-func (s *hastySite) Serve(v httpsite.RequestContext) httpsite.RequestHandler {
+func (s *hastySite) Serve(v loophttp.RequestContext) loophttp.RequestHandler {
 	s.visit, s.ended = v, false
 	s.called("Visit")
 	return s
@@ -42,24 +42,24 @@ func (s *hastySite) Disconnected()           { s.called("Left") }
 
 // A bodyRecorder is a site that keeps the request body.
 type bodyRecorder struct {
-	httpsite.NopRequestHandler
+	loophttp.NopRequestHandler
 	body string
 }
 
-func (s *bodyRecorder) Serve(httpsite.RequestContext) httpsite.RequestHandler { return s }
+func (s *bodyRecorder) Serve(loophttp.RequestContext) loophttp.RequestHandler { return s }
 func (s *bodyRecorder) Body(p []byte, _ bool)                                 { s.body += string(p) }
 
 func TestSiteMayEndItsVisitWhileItIsCalled(t *testing.T) {
-	for name, end := range map[string]func(httpsite.RequestContext){
-		"Answer": func(v httpsite.RequestContext) {
+	for name, end := range map[string]func(loophttp.RequestContext){
+		"Answer": func(v loophttp.RequestContext) {
 			v.Reply().Fail(503, "")
 			v.SendReply()
 		},
-		"End": func(v httpsite.RequestContext) {
+		"End": func(v loophttp.RequestContext) {
 			v.Respond(503, []byte("Busy"), []http1.Field{{Name: nameContentLength, Value: []byte("0")}}, false)
 			v.End()
 		},
-		"Cut": httpsite.RequestContext.Cut,
+		"Cut": loophttp.RequestContext.Cut,
 	} {
 		for _, method := range []string{"Visit", "Content", "HalfClosed"} {
 			t.Run(name+" in "+method, func(t *testing.T) {

@@ -6,8 +6,8 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/kzfast/kzfast/internal/resume"
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/session/resume"
 )
 
 // A Model Context Protocol (MCP) session has one GET stream for server messages, its listener. When a client opens a

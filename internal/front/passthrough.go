@@ -1,7 +1,7 @@
 package front
 
 import (
-	"github.com/kzfast/kzfast/internal/outcomes"
+	"github.com/kzfast/kzfast/balance/outcomes"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/wsproto"
 )

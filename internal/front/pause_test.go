@@ -4,8 +4,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/kzfast/kzfast/internal/emulation"
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/session/emulation"
 )
 
 func TestAPauseAdvancesTheHeartbeatOfAnEmulatedWebSocket(t *testing.T) {

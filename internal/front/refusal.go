@@ -5,8 +5,8 @@ import (
 	"net/netip"
 	"time"
 
-	"github.com/kzfast/kzfast/internal/clientlimit"
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
+	"github.com/kzfast/kzfast/internal/session/clientlimit"
 )
 
 // A Reason says why a client was turned away.

@@ -6,8 +6,8 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/kzfast/kzfast/internal/httpproto/sse"
 	"github.com/kzfast/kzfast/wsproto"
+	"github.com/kzfast/kzfast/wsproto/sse"
 )
 
 // respondToRefusal prepares the error response for a request that has failed an access check.

@@ -7,9 +7,9 @@ import (
 	"github.com/kzfast/kzfast/internal/httpproto/compression"
 	"github.com/kzfast/kzfast/internal/httpproto/headers"
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
-	"github.com/kzfast/kzfast/internal/resume"
 	"github.com/kzfast/kzfast/internal/session"
-	"github.com/kzfast/kzfast/internal/session/httpsite"
+	"github.com/kzfast/kzfast/internal/session/loophttp"
+	"github.com/kzfast/kzfast/internal/session/resume"
 	"github.com/kzfast/kzfast/internal/util/reuse"
 	"github.com/kzfast/kzfast/wsproto"
 )
@@ -22,7 +22,7 @@ type requestContext struct {
 	delivery
 	w       *Worker
 	x       *exchange
-	handler httpsite.RequestHandler
+	handler loophttp.RequestHandler
 	call    callState
 	mark    reuse.Mark
 
@@ -57,7 +57,7 @@ type requestContext struct {
 	bridge             // The embedded bridge copies the bytes after a 101.
 }
 
-var _ httpsite.RequestContext = (*requestContext)(nil)
+var _ loophttp.RequestContext = (*requestContext)(nil)
 
 func (w *Worker) takeRequestContext() *requestContext {
 	rc, mark := w.requestContexts.Get()
@@ -99,7 +99,7 @@ func (rc *requestContext) reset() {
 // IsUpgraded reports whether the response was 101, after which bytes are copied in both directions.
 func (rc *requestContext) IsUpgraded() bool { return rc.status == 101 }
 
-// Served returns the service's handler for this request, a [httpsite.RequestHandler].
+// Served returns the service's handler for this request, a [loophttp.RequestHandler].
 func (rc *requestContext) Served() any { return rc.handler }
 
 // Connection returns the client's connection.
@@ -216,7 +216,7 @@ func (rc *requestContext) mustClose() bool {
 // before the end of that body closes the connection.
 func (rc *requestContext) Duplex() { rc.duplex = true }
 
-// Switch implements [httpsite.RequestContext]. It sends the backend's 101 and starts copying bytes in both directions. first is
+// Switch implements [loophttp.RequestContext]. It sends the backend's 101 and starts copying bytes in both directions. first is
 // the data that the backend has sent after its 101.
 func (rc *requestContext) Switch(reason []byte, fields []http1.Field, server session.Transport, first []byte) {
 	rc.countResponse(101)
@@ -293,7 +293,7 @@ func (rc *requestContext) Resume() {
 	rc.restartBodyTimer()
 }
 
-// End implements [httpsite.RequestContext]. It completes the response, and continues with the connection's next request.
+// End implements [loophttp.RequestContext]. It completes the response, and continues with the connection's next request.
 func (rc *requestContext) End() {
 	if rc.deferEnd(callEnded) || rc.postponeEnd() {
 		return
@@ -316,7 +316,7 @@ func (rc *requestContext) End() {
 }
 
 // SetRequestHandler makes other the handler for the request's further events, such as body data or a disconnect.
-func (rc *requestContext) SetRequestHandler(other httpsite.RequestHandler) { rc.handler = other }
+func (rc *requestContext) SetRequestHandler(other loophttp.RequestHandler) { rc.handler = other }
 
 // maxRetries is how often a request is retried. Two retries allow for a backend that closes an idle connection, and
 // then the next one as it shuts down.

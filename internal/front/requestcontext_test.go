@@ -8,21 +8,21 @@ import (
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/httpproto/origin"
 	"github.com/kzfast/kzfast/internal/session"
-	"github.com/kzfast/kzfast/internal/session/httpsite"
+	"github.com/kzfast/kzfast/internal/session/loophttp"
 )
 
 // A prompt is a site that has its answer, in pieces, when the request is complete.
 type prompt struct{ asked []string }
 
-func (s *prompt) Serve(v httpsite.RequestContext) httpsite.RequestHandler {
+func (s *prompt) Serve(v loophttp.RequestContext) loophttp.RequestHandler {
 	user := v.Request().Principal
 	s.asked = append(s.asked, user+string(v.Request().Path))
-	return &prompted{httpsite.NopRequestHandler{}, v, fmt.Sprintf("<%s%s>", user, v.Request().Path)}
+	return &prompted{loophttp.NopRequestHandler{}, v, fmt.Sprintf("<%s%s>", user, v.Request().Path)}
 }
 
 type prompted struct {
-	httpsite.NopRequestHandler
-	httpsite.RequestContext
+	loophttp.NopRequestHandler
+	loophttp.RequestContext
 	text string
 }
 
@@ -53,7 +53,7 @@ func (askingGuard) Check(_ session.Transport, credentials []byte, then func(Logi
 
 func (askingGuard) Native() bool { return true }
 
-func pageRoute(s httpsite.Handler, g Authenticator) *Route {
+func pageRoute(s loophttp.Handler, g Authenticator) *Route {
 	return &Route{
 		Route: session.Route{Accept: "http://localhost:8001/", Path: "/"}, IsHTTPProxy: true, Handler: s, Authenticator: g,
 		Origins: &origin.Policy{Accept: "http://localhost:8001", Open: true},
@@ -127,11 +127,11 @@ func TestTimeForContentStandsStill(t *testing.T) {
 
 // A slowReader takes a piece of content at a time.
 type slowReader struct {
-	httpsite.NopRequestHandler
-	visit httpsite.RequestContext
+	loophttp.NopRequestHandler
+	visit loophttp.RequestContext
 }
 
-func (s *slowReader) Serve(v httpsite.RequestContext) httpsite.RequestHandler { s.visit = v; return s }
+func (s *slowReader) Serve(v loophttp.RequestContext) loophttp.RequestHandler { s.visit = v; return s }
 func (s *slowReader) Body([]byte, bool)                                       { s.visit.Pause() }
 func (*slowReader) Drained()                                                  {}
 func (*slowReader) EOF()                                                      {}

@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
-	"github.com/kzfast/kzfast/internal/httpproto/sse"
-	"github.com/kzfast/kzfast/internal/resume"
+	"github.com/kzfast/kzfast/internal/session/resume"
+	"github.com/kzfast/kzfast/wsproto/sse"
 )
 
 // This file starts resumable sessions (see package resume). [resumeAttempt] serves the requests that resume them.

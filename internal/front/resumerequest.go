@@ -6,12 +6,12 @@ import (
 	"slices"
 	"time"
 
-	"github.com/kzfast/kzfast/internal/clientlimit"
 	"github.com/kzfast/kzfast/internal/httpproto/headers"
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
-	"github.com/kzfast/kzfast/internal/resume"
 	"github.com/kzfast/kzfast/internal/session"
-	"github.com/kzfast/kzfast/internal/session/httpsite"
+	"github.com/kzfast/kzfast/internal/session/clientlimit"
+	"github.com/kzfast/kzfast/internal/session/loophttp"
+	"github.com/kzfast/kzfast/internal/session/resume"
 	"github.com/kzfast/kzfast/internal/session/websocket"
 	"github.com/kzfast/kzfast/wsproto"
 )
@@ -47,7 +47,7 @@ type resumeConn interface {
 	relayedConn
 	moveTo(loop int, p []byte) outcome
 	newRequestContext(req *request) *requestContext
-	afterHandlerCall(rc *requestContext, req *request, handler httpsite.RequestHandler) outcome
+	afterHandlerCall(rc *requestContext, req *request, handler loophttp.RequestHandler) outcome
 }
 
 // A resumeState records the results of earlier attempts to serve a resume request. It is part of the request's

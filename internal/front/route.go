@@ -9,9 +9,9 @@ import (
 	"github.com/kzfast/kzfast/internal/httpproto/headers"
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/httpproto/origin"
-	"github.com/kzfast/kzfast/internal/resume"
 	"github.com/kzfast/kzfast/internal/session"
-	"github.com/kzfast/kzfast/internal/session/httpsite"
+	"github.com/kzfast/kzfast/internal/session/loophttp"
+	"github.com/kzfast/kzfast/internal/session/resume"
 	"github.com/kzfast/kzfast/wsproto/wsx"
 )
 
@@ -67,7 +67,7 @@ type Route struct {
 	Direct     string           // Direct is the URI to advertise if Accept has a wildcard address. If it is empty, Accept is advertised.
 	Balancer   Balancer         // Balancer is set if the route is a balancer URI.
 	Rendezvous TunnelAcceptor   // Set if the route accepts reverse tunnels.
-	Handler    httpsite.Handler // The route's HTTP handler, if it serves plain HTTP requests.
+	Handler    loophttp.Handler // The route's HTTP handler, if it serves plain HTTP requests.
 	Admin      bool             // Admin marks the Command Center, whose requests are not listed as sessions.
 	// IsHTTPProxy marks an http.proxy. Its backend may get CORS preflights and unusual methods and paths (see
 	// [http1.Request].Odd).

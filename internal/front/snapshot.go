@@ -4,9 +4,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/kzfast/kzfast/internal/emulation"
-	"github.com/kzfast/kzfast/internal/resume"
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/session/emulation"
+	"github.com/kzfast/kzfast/internal/session/resume"
 	"github.com/kzfast/kzfast/internal/session/websocket"
 )
 

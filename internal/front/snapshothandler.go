@@ -6,10 +6,10 @@ import (
 
 	"github.com/kzfast/kzfast/internal/httpproto/compression"
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
-	"github.com/kzfast/kzfast/internal/reload/columns"
-	"github.com/kzfast/kzfast/internal/resume"
 	"github.com/kzfast/kzfast/internal/session"
-	"github.com/kzfast/kzfast/internal/session/httpsite"
+	"github.com/kzfast/kzfast/internal/session/loophttp"
+	"github.com/kzfast/kzfast/internal/session/resume"
+	"github.com/kzfast/kzfast/internal/snapshot/columns"
 	"github.com/kzfast/kzfast/wsproto"
 )
 
@@ -42,7 +42,7 @@ type RequestContextSnapshot struct {
 	Inner   innerSession
 	Terms   resume.Terms
 
-	Visitor any // Visitor is the snapshot of the request's handler, a [httpsite.HandlerSnapshot].
+	Visitor any // Visitor is the snapshot of the request's handler, a [loophttp.HandlerSnapshot].
 }
 
 // Busy reports whether only the same type of service can restore this snapshot after a binary upgrade. That is always
@@ -70,7 +70,7 @@ func (rc *requestContext) Snapshot(p session.Passage) (any, bool) {
 		return rc.snapshot(k, end, p)
 	}
 	rc.flushEncoding()
-	handler, ok := rc.handler.(httpsite.Snapshotter)
+	handler, ok := rc.handler.(loophttp.Snapshotter)
 	const requestSnapshot, encodingSnapshot = 2, 3 // These snapshot versions added RequestContextSnapshot and EncodingSnapshot.
 	wouldLoseEncoding := rc.encoding != nil && !session.CanReadSnapshot(p, encodingSnapshot)
 	if !ok || !session.CanReadSnapshot(p, requestSnapshot) || wouldLoseEncoding {
@@ -96,14 +96,14 @@ func (rc *requestContext) Snapshot(p session.Passage) (any, bool) {
 // restoreSession restores the in-flight HTTP request from the snapshot k after a binary upgrade, and continues it on the route r.
 func (k *RequestContextSnapshot) restoreSession(w *Worker, about *session.Snapshot, r *Route, p Passage) {
 	var rc *requestContext
-	var handler httpsite.RequestHandler
+	var handler loophttp.RequestHandler
 	p.Continue(k.Request.Stream, func(t session.Transport) session.Handler {
 		rc = k.restore(w, t, p.Port(k.Request.Stream, t), r)
 		rc.user = about.User
 		w.Continue(rc, about, &r.Route)
 		rc.maxBody = maxBodyOf(r, w.ownersOf(rc))
 		k.restoreExpiry(rc)
-		if snapshot, ok := k.Visitor.(httpsite.HandlerSnapshot); ok {
+		if snapshot, ok := k.Visitor.(loophttp.HandlerSnapshot); ok {
 			handler = snapshot.Continue(rc, r.Handler, p)
 		}
 		if handler != nil {
@@ -134,7 +134,7 @@ func (k *RequestContextSnapshot) restoreSession(w *Worker, about *session.Snapsh
 func (k *RequestContextSnapshot) restore(w *Worker, t session.Transport, port *Port, r *Route) *requestContext {
 	rc := w.takeRequestContext()
 	x := w.restoreExchange(&k.Request, t, port)
-	rc.x, rc.handler, rc.delivery, rc.countsBytes = x, httpsite.NopRequestHandler{}, restoreDelivery(&k.Request, r), k.CountsBytes
+	rc.x, rc.handler, rc.delivery, rc.countsBytes = x, loophttp.NopRequestHandler{}, restoreDelivery(&k.Request, r), k.CountsBytes
 	rc.terms, rc.maxBody = k.Terms.Clone(), r.MaxBody
 	rc.source, rc.relayed, rc.varies = k.EventSource, k.Relayed, k.Varies
 	rc.body, rc.bodySize, rc.status, rc.retryLen = k.Body.Body(), k.Size, k.Status, k.Head

@@ -5,12 +5,12 @@ import (
 	"slices"
 	"time"
 
-	"github.com/kzfast/kzfast/internal/emulation"
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/httpproto/httpxe"
-	"github.com/kzfast/kzfast/internal/resume"
 	"github.com/kzfast/kzfast/internal/session"
-	"github.com/kzfast/kzfast/internal/session/httpsite"
+	"github.com/kzfast/kzfast/internal/session/emulation"
+	"github.com/kzfast/kzfast/internal/session/loophttp"
+	"github.com/kzfast/kzfast/internal/session/resume"
 	"github.com/kzfast/kzfast/wsproto"
 )
 
@@ -104,7 +104,7 @@ func fieldsOf(lines []byte) (fields []http1.Field) {
 // restoreStream restores a resumable HTTP response on route r after a binary upgrade, with its client's connection if
 // it has one.
 func (w *Worker) restoreStream(k *resume.StreamSnapshot, about *session.Snapshot, r *Route, p Passage) {
-	s := w.resumable.RestoreStream(k, about, &r.Route, r.Handler, r.Resumption, p, func(link httpsite.RequestHandler) (restored resume.ClientRequest) {
+	s := w.resumable.RestoreStream(k, about, &r.Route, r.Handler, r.Resumption, p, func(link loophttp.RequestHandler) (restored resume.ClientRequest) {
 		snapshot, ok := k.Visit.(*RequestContextSnapshot)
 		if !ok {
 			return nil

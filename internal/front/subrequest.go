@@ -6,7 +6,7 @@ import (
 
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/session"
-	"github.com/kzfast/kzfast/internal/session/httpsite"
+	"github.com/kzfast/kzfast/internal/session/loophttp"
 	"github.com/kzfast/kzfast/internal/util/reuse"
 )
 
@@ -22,9 +22,9 @@ type subrequest struct {
 	state   subrequestState
 	retries uint8
 	mark    reuse.Mark
-	handler httpsite.RequestHandler // The proxy's request handler for the subrequest, or nil if it is not in flight.
+	handler loophttp.RequestHandler // The proxy's request handler for the subrequest, or nil if it is not in flight.
 	// companion is a connection that has carried the client's Kerberos or NTLM login, or nil.
-	companion httpsite.Companion
+	companion loophttp.Companion
 
 	// These fields hold the authentication server's response.
 	status int
@@ -218,7 +218,7 @@ func (s *subrequest) Retry() bool {
 
 // Attach stores c, such as a connection authenticated by NTLM, and closes the resource that c replaces. c is closed
 // when the subrequest is freed.
-func (s *subrequest) Attach(c httpsite.Companion) {
+func (s *subrequest) Attach(c loophttp.Companion) {
 	if s.companion != nil && s.companion != c {
 		s.companion.Close()
 	}
@@ -226,7 +226,7 @@ func (s *subrequest) Attach(c httpsite.Companion) {
 }
 
 // Attached returns the resource that Attach has tied to the subrequest, or nil.
-func (s *subrequest) Attached() httpsite.Companion { return s.companion }
+func (s *subrequest) Attached() loophttp.Companion { return s.companion }
 
 // Request returns the request for the authentication server. It is valid only during ForwardAuth.Send.
 func (s *subrequest) Request() *session.Request { return &s.x.w.authRequest.request }
@@ -247,10 +247,10 @@ func (s *subrequest) LocalAddr() netip.AddrPort { return s.x.localAddr() }
 func (s *subrequest) IsRetry() bool { return s.retries > 0 }
 
 // SetRequestHandler replaces the handler that is notified if the subrequest is canceled.
-func (s *subrequest) SetRequestHandler(v httpsite.RequestHandler) { s.handler = v }
+func (s *subrequest) SetRequestHandler(v loophttp.RequestHandler) { s.handler = v }
 
 // askAuthServer sends s to the authentication server. In a dry run, the [DryRun] supplies the response.
-func (w *Worker) askAuthServer(route *Route, s *subrequest) httpsite.RequestHandler {
+func (w *Worker) askAuthServer(route *Route, s *subrequest) loophttp.RequestHandler {
 	if w.dry == nil {
 		return s.auth.Send(s)
 	}
@@ -258,5 +258,5 @@ func (w *Worker) askAuthServer(route *Route, s *subrequest) httpsite.RequestHand
 		s.Respond(status, nil, fields, false)
 		s.End()
 	}
-	return httpsite.NopRequestHandler{}
+	return loophttp.NopRequestHandler{}
 }

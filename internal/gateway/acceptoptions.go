@@ -8,11 +8,11 @@ import (
 	"github.com/kzfast/kzfast/balance"
 	"github.com/kzfast/kzfast/conf"
 	"github.com/kzfast/kzfast/internal/front"
-	"github.com/kzfast/kzfast/internal/listeners/accept"
-	"github.com/kzfast/kzfast/internal/members/returns"
-	"github.com/kzfast/kzfast/internal/service/mode"
+	"github.com/kzfast/kzfast/internal/gateway/listeners/accept"
+	"github.com/kzfast/kzfast/internal/gateway/members/returns"
 	"github.com/kzfast/kzfast/internal/session"
-	"github.com/kzfast/kzfast/internal/session/httpsite"
+	"github.com/kzfast/kzfast/internal/session/loophttp"
+	"github.com/kzfast/kzfast/internal/session/mode"
 	"github.com/kzfast/kzfast/wsproto"
 )
 
@@ -110,7 +110,7 @@ func (g builder) newRoute(s *service, a *conf.Accept) (_ *front.Route, err error
 	if gd != nil {
 		r.Authenticator = gd
 	}
-	var handler httpsite.Handler
+	var handler loophttp.Handler
 	if isHTTP {
 		if handler, err = s.newHandler(a); err != nil {
 			return nil, err

@@ -12,12 +12,12 @@ import (
 	"github.com/kzfast/kzfast/internal/admin/api"
 	"github.com/kzfast/kzfast/internal/admin/metrics"
 	"github.com/kzfast/kzfast/internal/certs"
-	"github.com/kzfast/kzfast/internal/members"
-	"github.com/kzfast/kzfast/internal/members/returns"
-	"github.com/kzfast/kzfast/internal/operators/management"
-	"github.com/kzfast/kzfast/internal/operators/report"
-	"github.com/kzfast/kzfast/internal/trust"
-	"github.com/kzfast/kzfast/internal/tunnels"
+	"github.com/kzfast/kzfast/internal/gateway/members"
+	"github.com/kzfast/kzfast/internal/gateway/members/returns"
+	"github.com/kzfast/kzfast/internal/gateway/operators/management"
+	"github.com/kzfast/kzfast/internal/gateway/operators/report"
+	"github.com/kzfast/kzfast/internal/gateway/trust"
+	"github.com/kzfast/kzfast/internal/gateway/tunnels"
 	"github.com/kzfast/kzfast/internal/upstream"
 )
 

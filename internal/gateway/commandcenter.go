@@ -10,9 +10,9 @@ import (
 	"strings"
 
 	"github.com/kzfast/kzfast/conf"
-	"github.com/kzfast/kzfast/internal/httpadapter"
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
-	"github.com/kzfast/kzfast/internal/session/httpsite"
+	"github.com/kzfast/kzfast/internal/service/httpadapter"
+	"github.com/kzfast/kzfast/internal/session/loophttp"
 )
 
 // centerFolder is where configurations of KAAZING Gateway have the Command Center, below
@@ -39,7 +39,7 @@ func (l *services) hasCenter(c *conf.Service) bool {
 // makeCenter makes the directory service s serve the Command Center.
 func (l *services) makeCenter(s *service) {
 	s.isCenter = true
-	s.newHandler = func(a *conf.Accept) (httpsite.Handler, error) {
+	s.newHandler = func(a *conf.Accept) (loophttp.Handler, error) {
 		c := l.management.NewCommandCenter(a.URI)
 		l.centers = append(l.centers, c)
 		return httpadapter.New(c, httpadapter.Options{Layout: http1.LayoutDateLast}), nil

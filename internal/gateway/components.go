@@ -4,10 +4,10 @@ import (
 	"slices"
 	"time"
 
-	"github.com/kzfast/kzfast/internal/members/returns"
-	"github.com/kzfast/kzfast/internal/reload/inherit"
-	"github.com/kzfast/kzfast/internal/reload/snapshot"
-	wire "github.com/kzfast/kzfast/internal/reload/snapshot/gateway"
+	"github.com/kzfast/kzfast/internal/gateway/members/returns"
+	"github.com/kzfast/kzfast/internal/gateway/reload/snapshot"
+	wire "github.com/kzfast/kzfast/internal/gateway/reload/upgrade/gateway"
+	"github.com/kzfast/kzfast/internal/snapshot/inherit"
 )
 
 // A component is a part of the process's state that an upgrade carries to the next process, besides connections. A reload

@@ -4,8 +4,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/kzfast/kzfast/internal/drain"
-	"github.com/kzfast/kzfast/internal/drain/draining"
+	"github.com/kzfast/kzfast/internal/gateway/drain"
+	"github.com/kzfast/kzfast/internal/gateway/drain/draining"
 	"github.com/kzfast/kzfast/internal/testutil/freeport"
 	"github.com/kzfast/kzfast/internal/testutil/testkit"
 )

@@ -10,8 +10,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/kzfast/kzfast/internal/reload/dryrun"
-	"github.com/kzfast/kzfast/internal/reload/snapshot"
+	"github.com/kzfast/kzfast/internal/gateway/reload/dryrun"
+	"github.com/kzfast/kzfast/internal/gateway/reload/snapshot"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/testutil/freeport"
 	"github.com/kzfast/kzfast/internal/testutil/integrity"

@@ -15,17 +15,17 @@ import (
 	"github.com/kzfast/kzfast/conf"
 	"github.com/kzfast/kzfast/internal/auth"
 	"github.com/kzfast/kzfast/internal/front"
+	"github.com/kzfast/kzfast/internal/gateway/listeners/accept"
+	"github.com/kzfast/kzfast/internal/gateway/login"
+	"github.com/kzfast/kzfast/internal/gateway/registry"
+	"github.com/kzfast/kzfast/internal/gateway/reload/catalog"
+	"github.com/kzfast/kzfast/internal/gateway/secretfiles"
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/httpproto/origin"
-	"github.com/kzfast/kzfast/internal/listeners/accept"
-	"github.com/kzfast/kzfast/internal/login"
-	"github.com/kzfast/kzfast/internal/reload/catalog"
-	"github.com/kzfast/kzfast/internal/reload/registry"
 	"github.com/kzfast/kzfast/internal/service/directory"
 	"github.com/kzfast/kzfast/internal/service/httpproxy"
 	"github.com/kzfast/kzfast/internal/session"
-	"github.com/kzfast/kzfast/internal/session/httpsite"
-	"github.com/kzfast/kzfast/internal/setup/secretfiles"
+	"github.com/kzfast/kzfast/internal/session/loophttp"
 	"github.com/kzfast/kzfast/internal/upstream"
 	"github.com/kzfast/kzfast/internal/upstream/outage"
 	"github.com/kzfast/kzfast/internal/util/missing"
@@ -81,7 +81,7 @@ func makeHTTPProxy(g *Gateway, s *service) error {
 	}
 	h := httpproxy.New(o)
 	s.run = h
-	s.newHandler = func(a *conf.Accept) (httpsite.Handler, error) {
+	s.newHandler = func(a *conf.Accept) (loophttp.Handler, error) {
 		u, _ := url.Parse(a.URI.String()) // Package conf has validated the URI.
 		return h.At(u, g.services.accepts.Neighbors(a)), nil
 	}
@@ -225,7 +225,7 @@ func makeDirectory(g *Gateway, s *service) error {
 		o.Layout = http1.LayoutCloseLast
 	}
 	byPath := make(map[string]*directory.Handler) // Accept URIs that differ only in scheme or host share a handler.
-	s.newHandler = func(a *conf.Accept) (httpsite.Handler, error) {
+	s.newHandler = func(a *conf.Accept) (loophttp.Handler, error) {
 		o := o
 		o.Prefix = a.URI.Path
 		if h := byPath[o.Prefix]; h != nil {

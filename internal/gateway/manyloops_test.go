@@ -9,7 +9,7 @@ import (
 	"github.com/kzfast/kzfast/internal/admin"
 	"github.com/kzfast/kzfast/internal/admin/api"
 	"github.com/kzfast/kzfast/internal/admin/selection"
-	"github.com/kzfast/kzfast/internal/drain/draining"
+	"github.com/kzfast/kzfast/internal/gateway/drain/draining"
 	"github.com/kzfast/kzfast/internal/testutil/freeport"
 	"github.com/kzfast/kzfast/internal/testutil/testkit"
 )

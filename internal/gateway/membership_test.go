@@ -9,9 +9,9 @@ import (
 	"testing"
 
 	"github.com/kzfast/kzfast/client"
+	"github.com/kzfast/kzfast/internal/gateway/trust"
 	"github.com/kzfast/kzfast/internal/testutil/freeport"
 	"github.com/kzfast/kzfast/internal/testutil/testkit"
-	"github.com/kzfast/kzfast/internal/trust"
 )
 
 // Members have certificates of an authority that gives none for clients, as the public ones. Clients with certificates of their

@@ -4,8 +4,8 @@ import (
 	"slices"
 
 	"github.com/kzfast/kzfast/balance"
+	"github.com/kzfast/kzfast/balance/outcomes"
 	"github.com/kzfast/kzfast/conf"
-	"github.com/kzfast/kzfast/internal/outcomes"
 )
 
 // offer is what the services offer in a state of the member; off are targets to which balancers send no clients.

@@ -5,9 +5,9 @@ import (
 
 	"github.com/kzfast/kzfast/conf"
 	"github.com/kzfast/kzfast/internal/admin/api"
-	"github.com/kzfast/kzfast/internal/operators/explain"
+	"github.com/kzfast/kzfast/internal/gateway/operators/explain"
 	"github.com/kzfast/kzfast/internal/session"
-	"github.com/kzfast/kzfast/internal/session/httpsite"
+	"github.com/kzfast/kzfast/internal/session/loophttp"
 	"github.com/kzfast/kzfast/internal/upstream"
 )
 
@@ -16,7 +16,7 @@ func (g *Gateway) explain(q api.Inquiry) (*api.Explanation, error) {
 	return explain.Request(explain.Gateway{
 		Config: g.cfg, Listeners: g.listeners, Refusals: g.refusals, Front: g.frontOptions(),
 		ServiceOf: func(c *conf.Service) session.Service { return g.services.byConf[c].ws },
-		Subrequest: func(f *conf.ForwardAuth, v httpsite.Requester) (upstream.Preview, []byte) {
+		Subrequest: func(f *conf.ForwardAuth, v loophttp.Requester) (upstream.Preview, []byte) {
 			return g.services.authServers[authServerKey{f.AsService().Connects[0], f.Timeout}].PreviewSubrequest(v)
 		},
 	}, q)

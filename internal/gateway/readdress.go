@@ -7,9 +7,9 @@ import (
 	"slices"
 
 	"github.com/kzfast/kzfast/conf"
-	"github.com/kzfast/kzfast/internal/listeners/accept"
-	"github.com/kzfast/kzfast/internal/listeners/hostwatch"
-	"github.com/kzfast/kzfast/internal/operators/process"
+	"github.com/kzfast/kzfast/internal/gateway/listeners/accept"
+	"github.com/kzfast/kzfast/internal/gateway/listeners/hostwatch"
+	"github.com/kzfast/kzfast/internal/gateway/operators/process"
 	"github.com/kzfast/kzfast/internal/service/broadcast"
 	"github.com/kzfast/kzfast/internal/util/udp"
 )

@@ -9,13 +9,13 @@ import (
 
 	"github.com/kzfast/kzfast/conf"
 	"github.com/kzfast/kzfast/internal/admin/api"
-	"github.com/kzfast/kzfast/internal/listeners/accept"
+	"github.com/kzfast/kzfast/internal/gateway/listeners/accept"
+	"github.com/kzfast/kzfast/internal/gateway/members"
+	"github.com/kzfast/kzfast/internal/gateway/reload"
+	"github.com/kzfast/kzfast/internal/gateway/reload/catalog"
+	"github.com/kzfast/kzfast/internal/gateway/reload/dryrun"
+	"github.com/kzfast/kzfast/internal/gateway/reload/inplace"
 	"github.com/kzfast/kzfast/internal/logs"
-	"github.com/kzfast/kzfast/internal/members"
-	"github.com/kzfast/kzfast/internal/reload/catalog"
-	"github.com/kzfast/kzfast/internal/reload/dryrun"
-	"github.com/kzfast/kzfast/internal/reload/inplace"
-	"github.com/kzfast/kzfast/internal/reload/migration"
 	"github.com/kzfast/kzfast/internal/session"
 )
 
@@ -185,7 +185,7 @@ func (g builder) buildMigration() {
 		list = append(list, &catalog.Service{Config: s.conf, Routes: s.routes, Handler: s.ws, Claims: claims, Pool: s.pool()})
 	}
 	g.services.catalog = catalog.NewCatalog(list, g.services)
-	g.migration = migration.NewMigration(migration.MigrationOptions{
+	g.migration = reload.NewMigration(reload.MigrationOptions{
 		Config: g.cfg, Log: g.log, Services: g.services.catalog, Listeners: g.listeners, Traffic: g.traffic, Latest: g.shared.latestMigration,
 	})
 }

@@ -15,10 +15,10 @@ import (
 
 	"github.com/kzfast/kzfast/conf"
 	"github.com/kzfast/kzfast/internal/admin/api"
-	"github.com/kzfast/kzfast/internal/operators/process"
-	"github.com/kzfast/kzfast/internal/reload/formats"
-	"github.com/kzfast/kzfast/internal/reload/migration"
-	wire "github.com/kzfast/kzfast/internal/reload/snapshot/gateway"
+	"github.com/kzfast/kzfast/internal/gateway/operators/process"
+	"github.com/kzfast/kzfast/internal/gateway/reload"
+	wire "github.com/kzfast/kzfast/internal/gateway/reload/upgrade/gateway"
+	"github.com/kzfast/kzfast/internal/snapshot/formats"
 	"github.com/kzfast/kzfast/internal/testutil/freeport"
 	"github.com/kzfast/kzfast/internal/testutil/testkit"
 	"github.com/kzfast/kzfast/internal/util/resolver"
@@ -168,7 +168,7 @@ func TestRequestOfRemovedServiceIsAbortedAtTheDrainTimeout(t *testing.T) {
 	}()
 	eventually(t, "the request is a session", func() bool { return g.Sessions() == 1 })
 	g.reload(rest)
-	if n := g.last.Closed[migration.ServiceRemoved.Reason]; n != 1 {
+	if n := g.last.Closed[reload.ServiceRemoved.Reason]; n != 1 {
 		t.Errorf("reported %v", g.last.Closed)
 	}
 	if err := <-done; err == nil {
@@ -285,7 +285,7 @@ func TestClientsMoveInSlicesAndTheDryRunAgrees(t *testing.T) {
 		t.Fatalf("forecast %+v, %v", f, err)
 	}
 	g.reload(smaller)
-	if g.last.Kept != clients || g.last.Closed[migration.ServiceRemoved.Reason] != 1 || g.Sessions() != clients {
+	if g.last.Kept != clients || g.last.Closed[reload.ServiceRemoved.Reason] != 1 || g.Sessions() != clients {
 		t.Errorf("%d sessions after %+v", g.Sessions(), g.last)
 	}
 	if code := closed(t, gone); code != wsproto.CodeGoingAway {

@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/kzfast/kzfast/internal/reload/registry"
+	"github.com/kzfast/kzfast/internal/gateway/registry"
 	"github.com/kzfast/kzfast/internal/service/httpproxy"
 	"github.com/kzfast/kzfast/internal/testutil/integrity"
 	"github.com/kzfast/kzfast/internal/testutil/testkit"

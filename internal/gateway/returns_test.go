@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/cluster"
-	"github.com/kzfast/kzfast/internal/reload/formats"
-	wire "github.com/kzfast/kzfast/internal/reload/snapshot/gateway"
+	wire "github.com/kzfast/kzfast/internal/gateway/reload/upgrade/gateway"
+	"github.com/kzfast/kzfast/internal/snapshot/formats"
 	"github.com/kzfast/kzfast/internal/testutil/freeport"
 )
 

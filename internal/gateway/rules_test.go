@@ -11,14 +11,14 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/conf"
-	"github.com/kzfast/kzfast/internal/clientlimit"
 	"github.com/kzfast/kzfast/internal/front"
-	"github.com/kzfast/kzfast/internal/login"
-	"github.com/kzfast/kzfast/internal/reload/catalog"
-	"github.com/kzfast/kzfast/internal/reload/migration"
-	wire "github.com/kzfast/kzfast/internal/reload/snapshot/gateway"
+	"github.com/kzfast/kzfast/internal/gateway/login"
+	"github.com/kzfast/kzfast/internal/gateway/reload"
+	"github.com/kzfast/kzfast/internal/gateway/reload/catalog"
+	wire "github.com/kzfast/kzfast/internal/gateway/reload/upgrade/gateway"
 	"github.com/kzfast/kzfast/internal/service/echo"
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/session/clientlimit"
 	"github.com/kzfast/kzfast/internal/testutil/looptest"
 	"github.com/kzfast/kzfast/wsproto"
 )
@@ -78,30 +78,30 @@ func TestReview(t *testing.T) {
 	for name, c := range map[string]struct {
 		before, now house
 		user, page  string
-		want        *migration.Cause
+		want        *reload.Cause
 	}{
 		"nothing changed":           {before: house{users: "joe:x:A", pages: a}, now: house{users: "joe:x:A", pages: a}, user: "joe", page: a},
 		"no page":                   {before: house{pages: a}},
-		"page withdrawn":            {before: house{pages: a + " " + b}, now: house{pages: b}, page: a, want: &migration.OriginDenied},
+		"page withdrawn":            {before: house{pages: a + " " + b}, now: house{pages: b}, page: a, want: &reload.OriginDenied},
 		"other page withdrawn":      {before: house{pages: a + " " + b}, now: house{pages: b}, page: b},
 		"own page":                  {before: house{pages: a}, page: "http://127.0.0.1:8001"},
-		"page unknown":              {before: house{pages: "*"}, now: house{pages: b}, page: session.OtherOrigin, want: &migration.OriginsChanged},
+		"page unknown":              {before: house{pages: "*"}, now: house{pages: b}, page: session.OtherOrigin, want: &reload.OriginsChanged},
 		"page unknown, all allowed": {before: house{pages: a}, now: house{pages: "*"}, page: session.OtherOrigin},
-		"page let in elsewhere":     {before: house{pages: a}, now: house{}, page: b, want: &migration.OriginsChanged},
-		"login new":                 {now: house{users: "joe:x:A"}, want: &migration.LoginNeeded},
+		"page let in elsewhere":     {before: house{pages: a}, now: house{}, page: b, want: &reload.OriginsChanged},
+		"login new":                 {now: house{users: "joe:x:A"}, want: &reload.LoginNeeded},
 		"login dropped":             {before: house{users: "joe:x:A"}, user: "joe"},
-		"user withdrawn":            {before: house{users: "joe:x:A ann:x:A"}, now: house{users: "joe:x:A"}, user: "ann", want: &migration.UserDenied},
+		"user withdrawn":            {before: house{users: "joe:x:A ann:x:A"}, now: house{users: "joe:x:A"}, user: "ann", want: &reload.UserDenied},
 		"other user withdrawn":      {before: house{users: "joe:x:A ann:x:A"}, now: house{users: "joe:x:A"}, user: "joe"},
-		"password changed":          {before: house{users: "joe:x:A"}, now: house{users: "joe:y:A"}, user: "joe", want: &migration.LoginChanged},
-		"role taken":                {before: house{users: "joe:x:A", role: "A"}, now: house{users: "joe:x:B", role: "A"}, user: "joe", want: &migration.UserDenied},
+		"password changed":          {before: house{users: "joe:x:A"}, now: house{users: "joe:y:A"}, user: "joe", want: &reload.LoginChanged},
+		"role taken":                {before: house{users: "joe:x:A", role: "A"}, now: house{users: "joe:x:B", role: "A"}, user: "joe", want: &reload.UserDenied},
 		"role of no matter":         {before: house{users: "joe:x:A"}, now: house{users: "joe:x:B"}, user: "joe"},
-		"role needed":               {before: house{users: "joe:x:A"}, now: house{users: "joe:x:A", role: "B"}, user: "joe", want: &migration.UserDenied},
+		"role needed":               {before: house{users: "joe:x:A"}, now: house{users: "joe:x:A", role: "B"}, user: "joe", want: &reload.UserDenied},
 		"role needed and there":     {before: house{users: "joe:x:A"}, now: house{users: "joe:x:A", role: "A"}, user: "joe"},
-		"server's user, new role":   {before: house{users: "joe:x:A", server: true}, now: house{users: "joe:x:A", server: true, role: "A"}, user: "sue", want: &migration.LoginChanged},
+		"server's user, new role":   {before: house{users: "joe:x:A", server: true}, now: house{users: "joe:x:A", server: true, role: "A"}, user: "sue", want: &reload.LoginChanged},
 		"server's user, new other":  {before: house{users: "joe:x:A", server: true}, now: house{users: "ann:x:A", server: true}, user: "sue"},
-		"user may be the server's":  {before: house{users: "joe:x:A", server: true}, now: house{users: "ann:x:A", server: true}, user: "joe", want: &migration.LoginChanged},
-		"server withdrawn":          {before: house{users: "joe:x:A", server: true}, now: house{users: "joe:x:A"}, user: "sue", want: &migration.LoginChanged},
-		"certificate needed":        {before: house{tls: "optional"}, now: house{tls: "required"}, want: &migration.CertificateNeeded},
+		"user may be the server's":  {before: house{users: "joe:x:A", server: true}, now: house{users: "ann:x:A", server: true}, user: "joe", want: &reload.LoginChanged},
+		"server withdrawn":          {before: house{users: "joe:x:A", server: true}, now: house{users: "joe:x:A"}, user: "sue", want: &reload.LoginChanged},
+		"certificate needed":        {before: house{tls: "optional"}, now: house{tls: "required"}, want: &reload.CertificateNeeded},
 		"certificate still needed":  {before: house{tls: "required"}, now: house{tls: "required", pages: a}},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -117,7 +117,7 @@ func TestReview(t *testing.T) {
 				t.Fatal(err)
 			}
 			old := &carried.Routes[0]
-			change := migration.CompareRules(old.Rules, now.services.catalog.RulesOf(now.services.catalog.ReplacementRoute(old)), carried.Realms, catalog.RealmsOf(now.cfg))
+			change := reload.CompareRules(old.Rules, now.services.catalog.RulesOf(now.services.catalog.ReplacementRoute(old)), carried.Realms, catalog.RealmsOf(now.cfg))
 			if got := change.CheckSession(&session.Snapshot{User: c.user, Origin: c.page}); got != c.want {
 				t.Errorf("%+v, want %+v", got, c.want)
 			}
@@ -193,7 +193,7 @@ func TestRateWithdrawn(t *testing.T) {
 		t.Error("the rate stays")
 	}
 	gone := restore(wire.Route{Service: "other", Accept: "ws://127.0.0.1:8001/other"}).Service.(interface{ CloseCause() (wsproto.Code, string) })
-	if code, reason := gone.CloseCause(); code != migration.ServiceRemoved.Code || reason != migration.ServiceRemoved.Reason {
+	if code, reason := gone.CloseCause(); code != reload.ServiceRemoved.Code || reason != reload.ServiceRemoved.Reason {
 		t.Error("a service that is gone says nothing")
 	}
 }

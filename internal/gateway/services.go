@@ -7,23 +7,23 @@ import (
 	"sync/atomic"
 
 	"github.com/kzfast/kzfast/conf"
-	"github.com/kzfast/kzfast/internal/backends"
-	"github.com/kzfast/kzfast/internal/backends/backenddrain"
-	"github.com/kzfast/kzfast/internal/backends/backendrelay"
 	"github.com/kzfast/kzfast/internal/certs/acme"
 	"github.com/kzfast/kzfast/internal/front"
+	"github.com/kzfast/kzfast/internal/gateway/backends"
+	"github.com/kzfast/kzfast/internal/gateway/backends/backenddrain"
+	"github.com/kzfast/kzfast/internal/gateway/backends/backendrelay"
+	"github.com/kzfast/kzfast/internal/gateway/listeners/accept"
+	"github.com/kzfast/kzfast/internal/gateway/listeners/refusals"
+	"github.com/kzfast/kzfast/internal/gateway/members"
+	"github.com/kzfast/kzfast/internal/gateway/operators/management"
+	"github.com/kzfast/kzfast/internal/gateway/operators/traffic"
+	"github.com/kzfast/kzfast/internal/gateway/reload/catalog"
+	"github.com/kzfast/kzfast/internal/gateway/tunnels"
 	"github.com/kzfast/kzfast/internal/httpproto/origin"
-	"github.com/kzfast/kzfast/internal/listeners/accept"
-	"github.com/kzfast/kzfast/internal/listeners/refusals"
-	"github.com/kzfast/kzfast/internal/members"
-	"github.com/kzfast/kzfast/internal/operators/management"
-	"github.com/kzfast/kzfast/internal/operators/traffic"
-	"github.com/kzfast/kzfast/internal/reload/catalog"
 	"github.com/kzfast/kzfast/internal/service/directory"
 	"github.com/kzfast/kzfast/internal/service/httpproxy"
 	"github.com/kzfast/kzfast/internal/session"
-	"github.com/kzfast/kzfast/internal/session/httpsite"
-	"github.com/kzfast/kzfast/internal/tunnels"
+	"github.com/kzfast/kzfast/internal/session/loophttp"
 	"github.com/kzfast/kzfast/internal/upstream"
 	"github.com/kzfast/kzfast/wsproto"
 )
@@ -171,7 +171,7 @@ func (l *services) ConfigByPreviousName(name string) *conf.Service {
 type service struct {
 	conf       *conf.Service
 	ws         session.Service                                // ws is nil for balancers and HTTP services.
-	newHandler func(a *conf.Accept) (httpsite.Handler, error) // This returns the HTTP handler for one accept URI. It is nil if there is none.
+	newHandler func(a *conf.Accept) (loophttp.Handler, error) // This returns the HTTP handler for one accept URI. It is nil if there is none.
 	protocols  []string                                       // protocols are the subprotocols that the service itself speaks.
 	pass       bool                                           // The service accepts any subprotocol that the client offers.
 	handshake  session.HandshakeFunc                          // handshake is nil unless a backend responds to the handshakes of clients.

@@ -10,25 +10,25 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/balance"
+	"github.com/kzfast/kzfast/balance/outcomes"
 	"github.com/kzfast/kzfast/conf"
-	"github.com/kzfast/kzfast/internal/backends"
-	"github.com/kzfast/kzfast/internal/backends/backendrelay"
-	"github.com/kzfast/kzfast/internal/backends/dial"
-	"github.com/kzfast/kzfast/internal/dialer"
+	"github.com/kzfast/kzfast/internal/gateway/backends"
+	"github.com/kzfast/kzfast/internal/gateway/backends/backendrelay"
+	"github.com/kzfast/kzfast/internal/gateway/backends/dial"
+	"github.com/kzfast/kzfast/internal/gateway/listeners/accept"
+	"github.com/kzfast/kzfast/internal/gateway/registry"
+	"github.com/kzfast/kzfast/internal/gateway/reload/catalog"
 	"github.com/kzfast/kzfast/internal/httpproto/headers"
-	"github.com/kzfast/kzfast/internal/listeners/accept"
-	"github.com/kzfast/kzfast/internal/outcomes"
-	"github.com/kzfast/kzfast/internal/reload/catalog"
-	"github.com/kzfast/kzfast/internal/reload/registry"
 	"github.com/kzfast/kzfast/internal/service/broadcast"
 	"github.com/kzfast/kzfast/internal/service/echo"
-	"github.com/kzfast/kzfast/internal/service/httpredirect"
+	"github.com/kzfast/kzfast/internal/service/fixed"
 	"github.com/kzfast/kzfast/internal/service/httpresponse"
-	"github.com/kzfast/kzfast/internal/service/mode"
 	"github.com/kzfast/kzfast/internal/service/proxy"
 	"github.com/kzfast/kzfast/internal/session"
-	"github.com/kzfast/kzfast/internal/session/httpsite"
+	"github.com/kzfast/kzfast/internal/session/loophttp"
+	"github.com/kzfast/kzfast/internal/session/mode"
 	"github.com/kzfast/kzfast/internal/upstream"
+	"github.com/kzfast/kzfast/internal/upstream/dialer"
 )
 
 // makers maps each supported service type to its constructor. Package conf has rejected or skipped any other type.
@@ -59,14 +59,14 @@ func makeEcho(_ *Gateway, s *service) error {
 }
 
 // sameHandler returns a function that gives the same handler for every accept URI.
-func sameHandler(site httpsite.Handler) func(*conf.Accept) (httpsite.Handler, error) {
-	return func(*conf.Accept) (httpsite.Handler, error) { return site, nil }
+func sameHandler(site loophttp.Handler) func(*conf.Accept) (loophttp.Handler, error) {
+	return func(*conf.Accept) (loophttp.Handler, error) { return site, nil }
 }
 
 func makeRedirect(_ *Gateway, s *service) error {
 	p := s.conf.Redirect
-	s.newHandler = func(a *conf.Accept) (httpsite.Handler, error) {
-		return httpredirect.NewRedirect(httpredirect.RedirectOptions{Location: p.Location, Status: p.Status, CacheControl: p.CacheControl, KeepPath: p.KeepPath, Accept: a.URI.Path, Host: a.URI.Host})
+	s.newHandler = func(a *conf.Accept) (loophttp.Handler, error) {
+		return fixed.NewRedirect(fixed.RedirectOptions{Location: p.Location, Status: p.Status, CacheControl: p.CacheControl, KeepPath: p.KeepPath, Accept: a.URI.Path, Host: a.URI.Host})
 	}
 	return nil
 }

@@ -8,21 +8,21 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/internal/admin/record"
-	"github.com/kzfast/kzfast/internal/backends"
-	"github.com/kzfast/kzfast/internal/backends/backenddrain"
-	"github.com/kzfast/kzfast/internal/backends/backendrelay"
-	"github.com/kzfast/kzfast/internal/clientlimit"
-	"github.com/kzfast/kzfast/internal/drain"
 	"github.com/kzfast/kzfast/internal/front"
-	"github.com/kzfast/kzfast/internal/listeners/hostwatch"
-	"github.com/kzfast/kzfast/internal/login"
-	"github.com/kzfast/kzfast/internal/members/returns"
-	"github.com/kzfast/kzfast/internal/operators/management"
-	"github.com/kzfast/kzfast/internal/operators/report"
-	"github.com/kzfast/kzfast/internal/reload/migration"
-	"github.com/kzfast/kzfast/internal/reload/registry"
-	"github.com/kzfast/kzfast/internal/resume"
+	"github.com/kzfast/kzfast/internal/gateway/backends"
+	"github.com/kzfast/kzfast/internal/gateway/backends/backenddrain"
+	"github.com/kzfast/kzfast/internal/gateway/backends/backendrelay"
+	"github.com/kzfast/kzfast/internal/gateway/drain"
+	"github.com/kzfast/kzfast/internal/gateway/listeners/hostwatch"
+	"github.com/kzfast/kzfast/internal/gateway/login"
+	"github.com/kzfast/kzfast/internal/gateway/members/returns"
+	"github.com/kzfast/kzfast/internal/gateway/operators/management"
+	"github.com/kzfast/kzfast/internal/gateway/operators/report"
+	"github.com/kzfast/kzfast/internal/gateway/registry"
+	"github.com/kzfast/kzfast/internal/gateway/reload"
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/session/clientlimit"
+	"github.com/kzfast/kzfast/internal/session/resume"
 	"github.com/kzfast/kzfast/internal/util/panics"
 	"github.com/kzfast/kzfast/internal/util/resolver"
 	"github.com/kzfast/kzfast/internal/util/tasks"
@@ -87,7 +87,7 @@ func (s *shared) running() *Gateway { return s.current.Load() }
 
 func (s *shared) workers() []*session.Worker { return s.running().traffic.Sessions }
 
-func (s *shared) latestMigration() *migration.Migration { return s.running().migration }
+func (s *shared) latestMigration() *reload.Migration { return s.running().migration }
 
 // currentRoute returns the route of the running generation that is r or has replaced it, or nil.
 func (s *shared) currentRoute(r *session.Route) *front.Route {
@@ -101,7 +101,7 @@ func (s *shared) currentRoute(r *session.Route) *front.Route {
 // migrateLater moves a session that has just started on a retired route to the current route, once its service has
 // opened it.
 func (s *shared) migrateLater(w *session.Worker, c session.Session) {
-	w.Loop.Post(migration.IfOpen(w, c, func() { s.latestMigration().Move(w, c) }))
+	w.Loop.Post(reload.IfOpen(w, c, func() { s.latestMigration().Move(w, c) }))
 }
 
 func (s *shared) reportSlowDial(addr netip.AddrPort) { s.names.Unreachable(addr.Addr()) }

@@ -11,7 +11,7 @@ import (
 
 	"github.com/kzfast/kzfast/conf"
 	"github.com/kzfast/kzfast/internal/certs"
-	"github.com/kzfast/kzfast/internal/setup/check"
+	"github.com/kzfast/kzfast/internal/gateway/check"
 )
 
 var shownXML = regexp.MustCompile("(?ms)^```xml[^\n]*\n(.*?)^```$")

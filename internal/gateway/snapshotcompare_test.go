@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/kzfast/kzfast/internal/listeners/accept"
+	"github.com/kzfast/kzfast/internal/gateway/listeners/accept"
 )
 
 // A sample is a random snapshot in the making. Every field gets a random value, those that are added later too; the

@@ -3,9 +3,9 @@ package gateway
 import (
 	"bytes"
 
-	"github.com/kzfast/kzfast/internal/replay"
-	"github.com/kzfast/kzfast/internal/resume"
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/session/replay"
+	"github.com/kzfast/kzfast/internal/session/resume"
 	"github.com/kzfast/kzfast/wsproto"
 )
 

@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"github.com/kzfast/kzfast/internal/admin/api"
-	"github.com/kzfast/kzfast/internal/reload/catalog"
+	"github.com/kzfast/kzfast/internal/gateway/reload/catalog"
 	"github.com/kzfast/kzfast/internal/service/snmp"
 )
 

@@ -8,8 +8,8 @@ import (
 	"syscall"
 
 	"github.com/kzfast/kzfast/internal/admin"
-	"github.com/kzfast/kzfast/internal/backends/backenddrain"
-	"github.com/kzfast/kzfast/internal/drain"
+	"github.com/kzfast/kzfast/internal/gateway/backends/backenddrain"
+	"github.com/kzfast/kzfast/internal/gateway/drain"
 )
 
 // steering carries out operators' commands on this member. It implements [admin.Steering].

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/kzfast/kzfast/internal/backends/backenddrain"
+	"github.com/kzfast/kzfast/internal/gateway/backends/backenddrain"
 	"github.com/kzfast/kzfast/internal/testutil/testkit"
 )
 

@@ -6,9 +6,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/kzfast/kzfast/internal/dialer"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/testutil/testkit"
+	"github.com/kzfast/kzfast/internal/upstream/dialer"
 )
 
 // A byteCounter reports the size of each read. It is a client on the loop, because a blocking one allocates.

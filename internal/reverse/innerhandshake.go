@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
-	"github.com/kzfast/kzfast/internal/reload/formats"
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/snapshot/formats"
 	"github.com/kzfast/kzfast/wsproto"
 )
 

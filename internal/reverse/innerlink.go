@@ -7,8 +7,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/kzfast/kzfast/internal/reload/formats"
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/snapshot/formats"
 )
 
 // An innerLink is the inner gateway's side of a [link].

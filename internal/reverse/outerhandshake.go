@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/engine"
-	"github.com/kzfast/kzfast/internal/reload/formats"
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/snapshot/formats"
 )
 
 // Limits of the handshake, on both sides.

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/engine"
-	"github.com/kzfast/kzfast/internal/reload/columns"
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/snapshot/columns"
 	"github.com/kzfast/kzfast/wsproto"
 )
 

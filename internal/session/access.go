@@ -34,7 +34,7 @@ func (u *BackendUse) Add(later BackendUse) {
 	}
 }
 
-// LogBackend adds u to the access log entry of client, which is a [Channel], a httpsite.RequestContext or nil.
+// LogBackend adds u to the access log entry of client, which is a [Channel], a loophttp.RequestContext or nil.
 func (w *Worker) LogBackend(client any, u BackendUse) {
 	if w.Ended == nil {
 		return

@@ -3,7 +3,7 @@ package session
 import (
 	"slices"
 
-	"github.com/kzfast/kzfast/internal/reload/columns"
+	"github.com/kzfast/kzfast/internal/snapshot/columns"
 	"github.com/kzfast/kzfast/internal/util/buffers"
 	"github.com/kzfast/kzfast/wsproto"
 )

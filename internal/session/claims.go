@@ -3,7 +3,7 @@ package session
 import (
 	"net/netip"
 
-	"github.com/kzfast/kzfast/internal/clientlimit"
+	"github.com/kzfast/kzfast/internal/session/clientlimit"
 )
 
 // clientLimits holds a worker's state for the sessions that are subject to per-client limits.

@@ -16,7 +16,7 @@ type Session interface {
 	RemoteAddr() netip.AddrPort
 	// Connection returns the peer's connection, or nil while it has none.
 	Connection() Transport
-	// Served returns the service's state for the session: its [Pair], its httpsite.RequestHandler, or nil.
+	// Served returns the service's state for the session: its [Pair], its loophttp.RequestHandler, or nil.
 	Served() any
 	// Describe fills in the fields of a that depend on the kind of session.
 	Describe(a *About)
@@ -93,7 +93,7 @@ func IsBehind(t Transport) bool {
 	return isBehind
 }
 
-// entryOf returns the entry of a client that is a [Session], and nil for any other httpsite.Requester or for nil.
+// entryOf returns the entry of a client that is a [Session], and nil for any other loophttp.Requester or for nil.
 func entryOf(client any) *Entry {
 	if c, ok := client.(Session); ok {
 		return c.entry()

@@ -5,7 +5,7 @@ import (
 	"iter"
 	"time"
 
-	"github.com/kzfast/kzfast/internal/clientlimit"
+	"github.com/kzfast/kzfast/internal/session/clientlimit"
 	"github.com/kzfast/kzfast/internal/transport"
 )
 

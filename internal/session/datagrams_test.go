@@ -7,8 +7,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/kzfast/kzfast/internal/clientlimit"
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/session/clientlimit"
 	"github.com/kzfast/kzfast/internal/testutil/sessiontest"
 	"github.com/kzfast/kzfast/wsproto"
 )

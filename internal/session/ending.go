@@ -126,7 +126,7 @@ func (e *Entry) EndedBy(who Party, err error) {
 	e.Note(n)
 }
 
-// BackendEnded records that the backend has ended the session of client, which is a [Channel], a httpsite.RequestContext or
+// BackendEnded records that the backend has ended the session of client, which is a [Channel], a loophttp.RequestContext or
 // nil.
 func BackendEnded(client any, err error) {
 	if c, ok := client.(interface{ EndedBy(Party, error) }); ok {

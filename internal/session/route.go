@@ -6,7 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/kzfast/kzfast/internal/clientlimit"
+	"github.com/kzfast/kzfast/internal/session/clientlimit"
 	"github.com/kzfast/kzfast/internal/util/striped"
 	"github.com/kzfast/kzfast/wsproto"
 )
@@ -231,7 +231,7 @@ func (w *Worker) setOwners(e *Entry, owners []*Route) {
 	}
 }
 
-// OwnersOf returns the other routes whose logins and limits apply to a [Channel] or a httpsite.RequestContext. The caller must
+// OwnersOf returns the other routes whose logins and limits apply to a [Channel] or a loophttp.RequestContext. The caller must
 // not modify them.
 func OwnersOf(client any) []*Route {
 	if e := entryOf(client); e != nil {

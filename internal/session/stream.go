@@ -4,8 +4,8 @@ import (
 	"net/netip"
 	"time"
 
-	"github.com/kzfast/kzfast/internal/clientlimit"
-	"github.com/kzfast/kzfast/internal/dialinfo"
+	"github.com/kzfast/kzfast/internal/session/clientlimit"
+	"github.com/kzfast/kzfast/internal/transport/dialinfo"
 	"github.com/kzfast/kzfast/wsproto"
 )
 

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/kzfast/kzfast/internal/reload/columns"
+	"github.com/kzfast/kzfast/internal/snapshot/columns"
 )
 
 func init() { columns.Register("stream", new(StreamSnapshot)) }

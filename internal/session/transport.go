@@ -3,8 +3,8 @@ package session
 import (
 	"time"
 
-	"github.com/kzfast/kzfast/internal/dialinfo"
 	"github.com/kzfast/kzfast/internal/transport"
+	"github.com/kzfast/kzfast/internal/transport/dialinfo"
 )
 
 // Ignore is a [Handler] that discards all events.

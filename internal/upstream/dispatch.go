@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/kzfast/kzfast/internal/util/pacing"
+	"github.com/kzfast/kzfast/internal/pacing"
 	"github.com/kzfast/kzfast/internal/util/runclock"
 )
 

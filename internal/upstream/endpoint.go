@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/kzfast/kzfast/internal/util/pacing"
+	"github.com/kzfast/kzfast/internal/pacing"
 )
 
 // An Endpoint is one address of a backend. Health, limits and weights apply to each endpoint.

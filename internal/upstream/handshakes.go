@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
+	"github.com/kzfast/kzfast/internal/pacing"
 	"github.com/kzfast/kzfast/internal/session"
-	"github.com/kzfast/kzfast/internal/util/pacing"
 )
 
 // Each endpoint limits how many WebSocket handshakes may await their response; see [pacing.Handshakes]. A lease counts

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/kzfast/kzfast/internal/pacing"
 	"github.com/kzfast/kzfast/internal/upstream/outage"
-	"github.com/kzfast/kzfast/internal/util/pacing"
 	"github.com/kzfast/kzfast/internal/util/unixsock"
 	"github.com/kzfast/kzfast/wsproto"
 )

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/kzfast/kzfast/internal/pacing"
 	"github.com/kzfast/kzfast/internal/upstream/outage"
-	"github.com/kzfast/kzfast/internal/util/pacing"
 	"github.com/kzfast/kzfast/internal/util/runclock"
 	"github.com/kzfast/kzfast/internal/util/unixsock"
 )

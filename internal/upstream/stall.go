@@ -4,8 +4,8 @@ import (
 	"math/rand/v2"
 	"time"
 
+	"github.com/kzfast/kzfast/internal/pacing"
 	"github.com/kzfast/kzfast/internal/util/overload"
-	"github.com/kzfast/kzfast/internal/util/pacing"
 )
 
 // While a backend is frozen, clients pile up in the wait queue. When it resumes, the oldest are about to time out.

@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/kzfast/kzfast/internal/util/pacing"
+	"github.com/kzfast/kzfast/internal/pacing"
 )
 
 // A State holds the runtime state of one service's backends: their health, statistics and leases, and the clients that

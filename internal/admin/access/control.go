@@ -16,7 +16,7 @@ import (
 
 	"github.com/kzfast/kzfast/internal/admin/api"
 	"github.com/kzfast/kzfast/internal/admin/record"
-	"github.com/kzfast/kzfast/internal/reload/inherit"
+	"github.com/kzfast/kzfast/internal/snapshot/inherit"
 	"github.com/kzfast/kzfast/internal/util/panics"
 )
 

@@ -4,7 +4,7 @@ import (
 	"net/netip"
 	"sync"
 
-	"github.com/kzfast/kzfast/internal/clientlimit"
+	"github.com/kzfast/kzfast/internal/session/clientlimit"
 )
 
 // A quota limits how many connections or logins there are at a time, in all and of one client.

@@ -14,7 +14,7 @@ import (
 	"sync/atomic"
 	"syscall"
 
-	"github.com/kzfast/kzfast/internal/reload/inherit"
+	"github.com/kzfast/kzfast/internal/snapshot/inherit"
 )
 
 // A socketFile listens on a Unix socket that only this process's user may open, and can recreate the socket if its file

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/kzfast/kzfast/internal/reload/inherit"
+	"github.com/kzfast/kzfast/internal/snapshot/inherit"
 )
 
 func mustListen(t *testing.T, path string, all *inherit.Listeners) *socketFile {

@@ -5,7 +5,7 @@ import (
 	"io/fs"
 	"net"
 
-	"github.com/kzfast/kzfast/internal/reload/inherit"
+	"github.com/kzfast/kzfast/internal/snapshot/inherit"
 )
 
 // A socketFile is a placeholder, since there is no admin socket on Windows.

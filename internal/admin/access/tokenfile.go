@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/internal/admin/api"
-	"github.com/kzfast/kzfast/internal/util/textfile"
+	"github.com/kzfast/kzfast/internal/util/fileutil"
 )
 
 // A tokenFile has the bearer tokens of programs, a line NAME ROLE TOKEN for each. It is
@@ -94,7 +94,7 @@ func readTokens(path string) ([]programToken, error) {
 		err = errors.New("the file is too long")
 	}
 	if err == nil {
-		text, err = textfile.Text(text)
+		text, err = fileutil.Text(text)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", path, err)

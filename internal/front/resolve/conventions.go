@@ -8,7 +8,7 @@ import (
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/httpproto/httpxe"
 	"github.com/kzfast/kzfast/internal/httpproto/origin"
-	"github.com/kzfast/kzfast/internal/httpproto/sse"
+	"github.com/kzfast/kzfast/wsproto/sse"
 	"github.com/kzfast/kzfast/wsproto/wse"
 )
 

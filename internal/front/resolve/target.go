@@ -9,8 +9,8 @@ import (
 
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/httpproto/httpxe"
-	"github.com/kzfast/kzfast/internal/httpproto/sse"
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/wsproto/sse"
 	"github.com/kzfast/kzfast/wsproto/wse"
 )
 

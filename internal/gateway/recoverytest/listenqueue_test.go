@@ -7,11 +7,11 @@ import (
 	"testing"
 	"time"
 
+	"github.com/kzfast/kzfast/internal/pacing"
 	"github.com/kzfast/kzfast/internal/testutil/looptest"
 	"github.com/kzfast/kzfast/internal/testutil/recovery"
 	"github.com/kzfast/kzfast/internal/testutil/testkit"
 	"github.com/kzfast/kzfast/internal/upstream"
-	"github.com/kzfast/kzfast/internal/util/pacing"
 )
 
 // A listenQueue has a place for each connection that a backend has acknowledged and not yet served.

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/internal/front"
-	"github.com/kzfast/kzfast/internal/httpadapter"
+	"github.com/kzfast/kzfast/internal/service/httpadapter"
 	"github.com/kzfast/kzfast/internal/service/httpproxy"
 	"github.com/kzfast/kzfast/internal/testutil/recovery"
 	"github.com/kzfast/kzfast/internal/testutil/testkit"

@@ -9,12 +9,12 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/internal/front"
-	"github.com/kzfast/kzfast/internal/h2server"
+	"github.com/kzfast/kzfast/internal/front/h2server"
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/service/httpproxy"
 	"github.com/kzfast/kzfast/internal/service/proxy"
 	"github.com/kzfast/kzfast/internal/session"
-	"github.com/kzfast/kzfast/internal/session/httpsite"
+	"github.com/kzfast/kzfast/internal/session/loophttp"
 	"github.com/kzfast/kzfast/internal/testutil/looptest"
 	"github.com/kzfast/kzfast/internal/testutil/recovery"
 	"github.com/kzfast/kzfast/internal/testutil/sitetest"
@@ -56,12 +56,12 @@ func (*rig) ReserveTimeWait(netip.AddrPort) bool { return true }
 func probe(context.Context, netip.AddrPort) error { return nil }
 
 // httpProxy returns the site of an http.proxy service. scheme is http or grpc.
-func (r *rig) httpProxy(scheme string, o httpproxy.Options) httpsite.Handler {
+func (r *rig) httpProxy(scheme string, o httpproxy.Options) loophttp.Handler {
 	_, site := r.httpHandler(scheme, o)
 	return site
 }
 
-func (r *rig) httpHandler(scheme string, o httpproxy.Options) (*httpproxy.Handler, httpsite.Handler) {
+func (r *rig) httpHandler(scheme string, o httpproxy.Options) (*httpproxy.Handler, loophttp.Handler) {
 	if scheme == "grpc" {
 		w, options := h2server.NewWorker(r.loop), &h2server.Options{MaxHeadBytes: 16 << 10, IdleTimeout: time.Minute, SendTimeout: time.Minute}
 		options.Open = func(s *h2server.Stream) session.Handler { return r.acceptAtBackend(s) }

@@ -7,7 +7,7 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/kzfast/kzfast/internal/memory"
+	"github.com/kzfast/kzfast/internal/util/memory"
 )
 
 // memoryLimit leaves 100 MiB between a full member (80%) and one that accepts no connection at all (90%), which is far more

@@ -12,7 +12,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/kzfast/kzfast/internal/position"
+	"github.com/kzfast/kzfast/internal/service/position"
 	"github.com/kzfast/kzfast/internal/session"
 )
 

@@ -10,7 +10,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/kzfast/kzfast/internal/session"
-	"github.com/kzfast/kzfast/internal/session/httpsite"
+	"github.com/kzfast/kzfast/internal/session/loophttp"
 	"github.com/kzfast/kzfast/internal/testutil/freeport"
 	"github.com/kzfast/kzfast/internal/testutil/looptest"
 	"github.com/kzfast/kzfast/wsproto"
@@ -37,7 +37,7 @@ func (r *rig) reload(loops int, o Options, clients ...*client) (*rig, *passage) 
 			if c.w != w {
 				continue
 			}
-			kept, ok := c.recv.(httpsite.Snapshotter).Snapshot(p)
+			kept, ok := c.recv.(loophttp.Snapshotter).Snapshot(p)
 			if !ok {
 				r.t.Fatal("a client cannot go on")
 			}

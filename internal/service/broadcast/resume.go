@@ -4,7 +4,7 @@ import (
 	"sort"
 	"time"
 
-	"github.com/kzfast/kzfast/internal/position"
+	"github.com/kzfast/kzfast/internal/service/position"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/util/runclock"
 )

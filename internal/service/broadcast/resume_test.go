@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/internal/session"
-	"github.com/kzfast/kzfast/internal/session/httpsite"
+	"github.com/kzfast/kzfast/internal/session/loophttp"
 	"github.com/kzfast/kzfast/internal/testutil/integrity"
 	"github.com/kzfast/kzfast/internal/testutil/looptest"
 	"github.com/kzfast/kzfast/internal/testutil/sessiontest"
@@ -313,7 +313,7 @@ func TestSeekContinuesAfterTheIndexIsRestored(t *testing.T) {
 		}
 
 		r, p := newRig(t, 2, o), new(passage)
-		kept, _ := c.recv.(httpsite.Snapshotter).Snapshot(p)
+		kept, _ := c.recv.(loophttp.Snapshotter).Snapshot(p)
 		r.s.RestoreLoopState(r.workers[1], looptest.Carried(t, old.s.SnapshotLoopState(old.workers[1], p)), p)
 		c.w = r.workers[1]
 		c.recv = r.s.Continue(c, looptest.Carried(t, kept), p)

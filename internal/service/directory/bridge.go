@@ -5,13 +5,13 @@ import (
 	"net/url"
 	"strings"
 
-	"github.com/kzfast/kzfast/internal/httpadapter"
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
-	"github.com/kzfast/kzfast/internal/session/httpsite"
+	"github.com/kzfast/kzfast/internal/service/httpadapter"
+	"github.com/kzfast/kzfast/internal/session/loophttp"
 )
 
 // BridgePages returns the handler that serves NAME.html from the directory for `/?.kr=NAME` (protocol.md §1.9).
-func (h *Handler) BridgePages() httpsite.Handler {
+func (h *Handler) BridgePages() loophttp.Handler {
 	b := &bridgePages{files: h}
 	b.disk = httpadapter.New(b, httpadapter.Options{MaxConcurrent: maxConcurrent, Header: conditional, NoClient: true})
 	return b
@@ -22,8 +22,8 @@ type bridgePages struct {
 	disk  *httpadapter.Adapter // disk runs ServeHTTP in a goroutine.
 }
 
-// Serve implements [httpsite.Handler].
-func (b *bridgePages) Serve(rc httpsite.RequestContext) httpsite.RequestHandler {
+// Serve implements [loophttp.Handler].
+func (b *bridgePages) Serve(rc loophttp.RequestContext) loophttp.RequestHandler {
 	if _, ok := pageName(&url.URL{RawQuery: string(rc.Request().Query)}); !ok {
 		return b.disk.ServeWithLayout(rc, http1.LayoutDateLast)
 	}

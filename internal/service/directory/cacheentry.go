@@ -8,7 +8,7 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
-	"github.com/kzfast/kzfast/internal/download"
+	"github.com/kzfast/kzfast/internal/service/download"
 )
 
 const (

@@ -10,7 +10,7 @@ import (
 
 	"github.com/kzfast/kzfast/internal/httpproto/compression"
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
-	"github.com/kzfast/kzfast/internal/session/httpsite"
+	"github.com/kzfast/kzfast/internal/session/loophttp"
 )
 
 // A popular file is compressed once, in the background; until then the server compresses each response. The compressed
@@ -33,7 +33,7 @@ type compressingRequest interface {
 
 // compressedCopy returns the cached copy of f in the coding that the client would get, and the response header adjusted
 // to match. If there is no such copy, it returns nil and may schedule one.
-func (h *Handler) compressedCopy(rc httpsite.RequestContext, f *file, head []http1.Field) (*cacheEntry, []http1.Field) {
+func (h *Handler) compressedCopy(rc loophttp.RequestContext, f *file, head []http1.Field) (*cacheEntry, []http1.Field) {
 	m := h.memory
 	server, ok := rc.(compressingRequest)
 	if !ok || !h.precompressed || f.size < compression.MinLength || f.size > maxSummed || !f.needsSum() || isStrong(f.tag) {

@@ -7,7 +7,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/kzfast/kzfast/internal/download"
+	"github.com/kzfast/kzfast/internal/service/download"
 	"github.com/kzfast/kzfast/internal/util/memfile"
 )
 

@@ -34,8 +34,8 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/kzfast/kzfast/internal/httpadapter"
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
+	"github.com/kzfast/kzfast/internal/service/httpadapter"
 )
 
 // Options says what a [Handler] serves and how. Dir is required, all

@@ -9,7 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/kzfast/kzfast/internal/memory"
+	"github.com/kzfast/kzfast/internal/util/memory"
 )
 
 // A Memory holds small files for the sites of a gateway, so that event loops answer without

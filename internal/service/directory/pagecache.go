@@ -9,7 +9,7 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
-	"github.com/kzfast/kzfast/internal/download"
+	"github.com/kzfast/kzfast/internal/service/download"
 )
 
 // A directory may have more small files than the [Memory] holds. An event loop reads such a file itself if the kernel

@@ -1,14 +1,14 @@
 package directory
 
-import "github.com/kzfast/kzfast/internal/session/httpsite"
+import "github.com/kzfast/kzfast/internal/session/loophttp"
 
 // A memorySender is the request handler that streams a file from memory, in pieces as the client reads them.
 type memorySender struct {
-	httpsite.NopRequestHandler
+	loophttp.NopRequestHandler
 	k      *cacheEntry // k is the cache entry, or nil if content is a private copy.
 	memory *Memory
 	loop   int
-	rc     httpsite.RequestContext
+	rc     loophttp.RequestContext
 	response
 
 	content      []byte // content is the whole file.
@@ -38,7 +38,7 @@ func (s *memorySender) memoryFile() int {
 	return k.memoryFile()
 }
 
-// Drained implements [httpsite.RequestHandler].
+// Drained implements [loophttp.RequestHandler].
 func (s *memorySender) Drained() {
 	for !s.rc.Congested() {
 		n := s.send(min(s.left, s.rc.Room()))
@@ -70,7 +70,7 @@ func (s *memorySender) send(n int) int {
 // OutlastsHalfClose reports true. A client that has really disconnected responds to the next write with a reset.
 func (s *memorySender) OutlastsHalfClose() bool { return true }
 
-// Disconnected implements [httpsite.RequestHandler].
+// Disconnected implements [loophttp.RequestHandler].
 func (s *memorySender) Disconnected() {
 	if s.k != nil {
 		s.memory.unref(s.k, s.loop)

@@ -6,10 +6,10 @@ import (
 	"net/http"
 	"slices"
 
-	"github.com/kzfast/kzfast/internal/download"
-	"github.com/kzfast/kzfast/internal/httpadapter"
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
-	"github.com/kzfast/kzfast/internal/session/httpsite"
+	"github.com/kzfast/kzfast/internal/service/download"
+	"github.com/kzfast/kzfast/internal/service/httpadapter"
+	"github.com/kzfast/kzfast/internal/session/loophttp"
 )
 
 const (
@@ -19,9 +19,9 @@ const (
 	maxConcurrent = 256
 )
 
-// Serve implements [httpsite.Handler]. A file that is in memory, and that has not changed on disk, is served at once, and so is a
+// Serve implements [loophttp.Handler]. A file that is in memory, and that has not changed on disk, is served at once, and so is a
 // small one in the page cache. Every other request may wait for the disk, and goes to [Handler.ServeHTTP] in a goroutine.
-func (h *Handler) Serve(rc httpsite.RequestContext) httpsite.RequestHandler {
+func (h *Handler) Serve(rc loophttp.RequestContext) loophttp.RequestHandler {
 	r, method := rc.Request().Head, string(rc.Request().Method)
 	if method != http.MethodGet && method != http.MethodHead || method != string(r.Method) || r.HasBody() {
 		return h.disk.ServeWithLayout(rc, http1.LayoutCloseLast)
@@ -65,7 +65,7 @@ func (h *Handler) cached(key []byte) *cacheEntry {
 
 // serve responds with the file f. k is its cache entry, with its content or descriptor. If k is nil, content is valid
 // only during the call.
-func (h *Handler) serve(rc httpsite.RequestContext, f *file, content []byte, k *cacheEntry) httpsite.RequestHandler {
+func (h *Handler) serve(rc loophttp.RequestContext, f *file, content []byte, k *cacheEntry) loophttp.RequestHandler {
 	var lines [8]http1.Field
 	r, reply, w := rc.Request().Head, rc.Reply(), rc.Worker()
 	head, get := reply.Fields, string(rc.Request().Method) == http.MethodGet
@@ -117,7 +117,7 @@ func newResponse(status int, fields []http1.Field, part span, layout http1.Layou
 	return response{status, slices.Clone(fields), part.length, layout}
 }
 
-func (r *response) begin(rc httpsite.RequestContext) {
+func (r *response) begin(rc loophttp.RequestContext) {
 	reply := rc.Reply()
 	reply.Status, reply.Fields = r.status, append(reply.Fields, r.fields...)
 	reply.Length, reply.Layout = http1.LengthSorted, r.layout
@@ -127,7 +127,7 @@ func (r *response) begin(rc httpsite.RequestContext) {
 // A pendingDownload is the request handler for the download of a large file, until its response header is written.
 type pendingDownload struct {
 	*download.Download
-	rc httpsite.RequestContext
+	rc loophttp.RequestContext
 	response
 }
 

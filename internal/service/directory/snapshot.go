@@ -1,9 +1,9 @@
 package directory
 
 import (
-	"github.com/kzfast/kzfast/internal/reload/columns"
 	"github.com/kzfast/kzfast/internal/session"
-	"github.com/kzfast/kzfast/internal/session/httpsite"
+	"github.com/kzfast/kzfast/internal/session/loophttp"
+	"github.com/kzfast/kzfast/internal/snapshot/columns"
 )
 
 func init() { columns.Register("sending", new(SendingSnapshot)) }
@@ -15,12 +15,12 @@ type SendingSnapshot struct {
 	Offset, Left int // These are the start and length of the unsent part of Content.
 }
 
-// Snapshot implements [httpsite.Snapshotter].
+// Snapshot implements [loophttp.Snapshotter].
 func (s *memorySender) Snapshot(session.Passage) (any, bool) {
 	return &SendingSnapshot{Content: s.content, Offset: s.offset, Left: s.left}, true
 }
 
-// Continue implements [httpsite.HandlerSnapshot].
-func (k *SendingSnapshot) Continue(rc httpsite.RequestContext, _ httpsite.Handler, _ session.Passage) httpsite.RequestHandler {
+// Continue implements [loophttp.HandlerSnapshot].
+func (k *SendingSnapshot) Continue(rc loophttp.RequestContext, _ loophttp.Handler, _ session.Passage) loophttp.RequestHandler {
 	return &memorySender{rc: rc, content: k.Content, offset: k.Offset, left: k.Left}
 }

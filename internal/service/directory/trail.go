@@ -6,7 +6,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/kzfast/kzfast/internal/download"
+	"github.com/kzfast/kzfast/internal/service/download"
 )
 
 // A trail is the way to a file. While each of its steps is what it was, so is the file.

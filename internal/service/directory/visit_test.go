@@ -17,14 +17,14 @@ import (
 
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/session"
-	"github.com/kzfast/kzfast/internal/session/httpsite"
+	"github.com/kzfast/kzfast/internal/session/loophttp"
 	"github.com/kzfast/kzfast/internal/testutil/integrity"
 	"github.com/kzfast/kzfast/internal/testutil/looptest"
 )
 
 // A visit is a request as an event loop has it, whose client reads when the test says so.
 type visit struct {
-	httpsite.RequestContext // for what no directory asks
+	loophttp.RequestContext // for what no directory asks
 	loop                    *looptest.Loop[session.Transport]
 	worker                  *session.Worker
 	r                       http1.Request
@@ -100,7 +100,7 @@ func (v *visit) goes(h *Handler) string {
 }
 
 func (v *visit) Room() int                                 { return max(v.room-v.body.Len(), 0) * maxWhole }
-func (v *visit) SetRequestHandler(httpsite.RequestHandler) {}
+func (v *visit) SetRequestHandler(loophttp.RequestHandler) {}
 func (v *visit) SendFile(int, int64, int) (int, error)     { return 0, errors.ErrUnsupported }
 func (v *visit) Stream(length int64) {
 	v.Respond(v.reply.Status, nil, v.reply.Fields, false)

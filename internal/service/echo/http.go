@@ -4,7 +4,7 @@ import (
 	"net/http"
 
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
-	"github.com/kzfast/kzfast/internal/session/httpsite"
+	"github.com/kzfast/kzfast/internal/session/loophttp"
 )
 
 // HTTPHandler responds to each HTTP request with the request's body, streamed as it arrives. The response headers keep
@@ -19,8 +19,8 @@ var responseFields = []http1.Field{
 	{Name: []byte("X-Content-Type-Options"), Value: []byte("nosniff")},
 }
 
-// Serve implements [httpsite.Handler].
-func (HTTPHandler) Serve(rc httpsite.RequestContext) httpsite.RequestHandler {
+// Serve implements [loophttp.Handler].
+func (HTTPHandler) Serve(rc loophttp.RequestContext) loophttp.RequestHandler {
 	r := rc.Request().Head
 	if r.HasBody() {
 		return &bodyEcho{req: rc, body: http1.BodyOf(r), expect100: r.Expect100}
@@ -31,16 +31,16 @@ func (HTTPHandler) Serve(rc httpsite.RequestContext) httpsite.RequestHandler {
 	return nil
 }
 
-func beginResponse(rc httpsite.RequestContext) *http1.Reply {
+func beginResponse(rc loophttp.RequestContext) *http1.Reply {
 	reply := rc.Reply()
 	reply.Status, reply.Fields, reply.Layout = http.StatusOK, append(reply.Fields, responseFields...), http1.LayoutDateLast
 	return reply
 }
 
-// A bodyEcho is the [httpsite.RequestHandler] that sends a request body back.
+// A bodyEcho is the [loophttp.RequestHandler] that sends a request body back.
 type bodyEcho struct {
-	httpsite.NopRequestHandler
-	req        httpsite.RequestContext
+	loophttp.NopRequestHandler
+	req        loophttp.RequestContext
 	body       http1.Body
 	expect100  bool
 	responding bool

@@ -7,7 +7,7 @@ import (
 	"net/url"
 
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
-	"github.com/kzfast/kzfast/internal/session/httpsite"
+	"github.com/kzfast/kzfast/internal/session/loophttp"
 	"github.com/kzfast/kzfast/internal/upstream"
 	"github.com/kzfast/kzfast/internal/util/buffers"
 )
@@ -21,7 +21,7 @@ type acceptHandler struct {
 // At returns the handler for the http or https accept URI u. It must be called before h serves a client. neighbors may
 // be nil. Given the path of a backend's redirect, it returns the escaped paths of the gateway's other accept URIs on
 // the same host and port that may cover it.
-func (h *Handler) At(u *url.URL, neighbors func(path string) []string) httpsite.Handler {
+func (h *Handler) At(u *url.URL, neighbors func(path string) []string) loophttp.Handler {
 	a := newAccept(u)
 	a.neighbors = neighbors
 	for i := range h.backends {
@@ -32,18 +32,18 @@ func (h *Handler) At(u *url.URL, neighbors func(path string) []string) httpsite.
 	return s
 }
 
-// Serve implements [httpsite.Handler].
-func (s *acceptHandler) Serve(rc httpsite.RequestContext) httpsite.RequestHandler {
+// Serve implements [loophttp.Handler].
+func (s *acceptHandler) Serve(rc loophttp.RequestContext) loophttp.RequestHandler {
 	return s.serve(rc, rc)
 }
 
 // Subrequest proxies one of the gateway's own GET requests, which has no body, through the first accept URI of h. It
 // returns nil if the request fails at once.
-func (h *Handler) Subrequest(v httpsite.Requester) httpsite.RequestHandler {
+func (h *Handler) Subrequest(v loophttp.Requester) loophttp.RequestHandler {
 	return h.accepts[0].serve(v, nil)
 }
 
-func (s *acceptHandler) serve(v httpsite.Requester, rc httpsite.RequestContext) httpsite.RequestHandler {
+func (s *acceptHandler) serve(v loophttp.Requester, rc loophttp.RequestContext) loophttp.RequestHandler {
 	h, w, r := s.h, v.Worker(), v.Request().Head
 	if status := s.rejectionStatus(v, r); status != 0 {
 		if rc != nil {
@@ -85,7 +85,7 @@ func (s *acceptHandler) serve(v httpsite.Requester, rc httpsite.RequestContext) 
 }
 
 // rejectionStatus returns the error status for a request that must not be forwarded (CONNECT, or a proxy loop), or else 0.
-func (s *acceptHandler) rejectionStatus(v httpsite.Requester, r *http1.Request) int {
+func (s *acceptHandler) rejectionStatus(v loophttp.Requester, r *http1.Request) int {
 	if string(v.Request().Method) == http.MethodConnect {
 		return http.StatusMethodNotAllowed
 	}

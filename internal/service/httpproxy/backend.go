@@ -5,7 +5,7 @@ import (
 	"net/url"
 
 	"github.com/kzfast/kzfast/internal/session"
-	"github.com/kzfast/kzfast/internal/session/httpsite"
+	"github.com/kzfast/kzfast/internal/session/loophttp"
 	"github.com/kzfast/kzfast/internal/upstream"
 )
 
@@ -50,7 +50,7 @@ func (h *Handler) addBackends(o *Options) {
 func (h *Handler) Pool() *upstream.Pool { return h.upstreams }
 
 // newLease returns a lease for the request. No backend has been selected for it yet.
-func (s *acceptHandler) newLease(v httpsite.Requester, isSubrequest bool) upstream.Lease {
+func (s *acceptHandler) newLease(v loophttp.Requester, isSubrequest bool) upstream.Lease {
 	var r upstream.Request
 	if o := &s.h.o.Upstream; o.Policy == upstream.Hash || o.Cookie != nil {
 		r = s.h.upstreams.RequestOf(v.RemoteAddr().Addr(), v.Request())

@@ -6,7 +6,7 @@ import (
 
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/session"
-	"github.com/kzfast/kzfast/internal/session/httpsite"
+	"github.com/kzfast/kzfast/internal/session/loophttp"
 	"github.com/kzfast/kzfast/internal/util/buffers"
 )
 
@@ -20,7 +20,7 @@ import (
 // shouldBuffer reports whether to buffer the body of r before selecting a backend. gRPC calls and upgrades are not
 // buffered, because they may wait for a response before their body ends. Neither is NTLM, which needs a dedicated
 // backend connection.
-func (s *acceptHandler) shouldBuffer(rc httpsite.RequestContext, r *http1.Request) bool {
+func (s *acceptHandler) shouldBuffer(rc loophttp.RequestContext, r *http1.Request) bool {
 	h := s.h
 	switch {
 	case !r.HasBody(), r.ContentLength > h.o.BufferBytes:
@@ -45,7 +45,7 @@ func (h *Handler) hasBufferRoom(w *session.Worker, n int64) bool {
 }
 
 // beginBuffering starts serving a request whose body is buffered before a backend is selected.
-func (s *acceptHandler) beginBuffering(rc httpsite.RequestContext, r *http1.Request) httpsite.RequestHandler {
+func (s *acceptHandler) beginBuffering(rc loophttp.RequestContext, r *http1.Request) loophttp.RequestHandler {
 	h, w := s.h, rc.Worker()
 	c := &connection{h: h, pool: h.poolOf(w), w: w, backend: &h.backends[0], lease: s.newLease(rc, false)}
 	c.begin(s, rc, rc, r)

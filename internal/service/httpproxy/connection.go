@@ -7,10 +7,10 @@ import (
 	"os"
 	"time"
 
+	"github.com/kzfast/kzfast/balance/outcomes"
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
-	"github.com/kzfast/kzfast/internal/outcomes"
 	"github.com/kzfast/kzfast/internal/session"
-	"github.com/kzfast/kzfast/internal/session/httpsite"
+	"github.com/kzfast/kzfast/internal/session/loophttp"
 	"github.com/kzfast/kzfast/internal/upstream"
 	"github.com/kzfast/kzfast/internal/util/buffers"
 	"github.com/kzfast/kzfast/internal/util/reuse"
@@ -48,8 +48,8 @@ type socket struct {
 
 // An exchange is the state of one request and its response.
 type exchange struct {
-	requester   httpsite.Requester      // requester is the request in flight, or nil while the connection is idle.
-	rc          httpsite.RequestContext // This is v for a client's request, and nil for a subrequest, which has no body or backpressure.
+	requester   loophttp.Requester      // requester is the request in flight, or nil while the connection is idle.
+	rc          loophttp.RequestContext // This is v for a client's request, and nil for a subrequest, which has no body or backpressure.
 	handler     *acceptHandler
 	host        []byte // host is the authority in the client's request.
 	public      []byte // public is the client's host if it was forwarded to the backend, and otherwise empty.
@@ -84,7 +84,7 @@ const (
 )
 
 // begin resets the per-request state of c for the request r.
-func (c *connection) begin(s *acceptHandler, v httpsite.Requester, rc httpsite.RequestContext, r *http1.Request) {
+func (c *connection) begin(s *acceptHandler, v loophttp.Requester, rc loophttp.RequestContext, r *http1.Request) {
 	c.exchange = exchange{requester: v, rc: rc, handler: s, host: append(c.host[:0], r.Authority...), public: c.public[:0], requestHead: c.requestHead[:0]}
 	if r.Chunked {
 		c.trailers = &trailers{s: s, owners: session.OwnersOf(v), body: http1.BodyOf(r)}
@@ -202,7 +202,7 @@ func (c *connection) forwardResponse(r *http1.Response, in []byte) {
 	if c.lease.Responded(r.Status); c.retryElsewhere(r.Status) {
 		return
 	}
-	c.h.o.Outcomes.Respond(httpsite.OriginOf(c.requester), r.Status)
+	c.h.o.Outcomes.Respond(loophttp.OriginOf(c.requester), r.Status)
 	c.t.SetTimeout(0)
 	c.responding, c.body = true, r.Body()
 	if c.req.head {
@@ -276,7 +276,7 @@ func (c *connection) pauseIfClientSlow() {
 
 // finishRequest detaches and returns the request, whose response is complete. It keeps the connection for reuse if
 // possible, and otherwise closes it.
-func (c *connection) finishRequest() httpsite.Requester {
+func (c *connection) finishRequest() loophttp.Requester {
 	v := c.requester
 	c.requester, c.rc, c.reused = nil, nil, true
 	isReusable := c.endRequest() && c.isIntact()

@@ -9,7 +9,7 @@ import (
 
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/session"
-	"github.com/kzfast/kzfast/internal/session/httpsite"
+	"github.com/kzfast/kzfast/internal/session/loophttp"
 	"github.com/kzfast/kzfast/internal/upstream"
 	"github.com/kzfast/kzfast/internal/upstream/outage"
 	"github.com/kzfast/kzfast/internal/util/buffers"
@@ -89,7 +89,7 @@ func (c *connection) Dial() {
 // beginDial records that the client has started waiting for a backend connection. One wait spans all attempts.
 func (c *connection) beginDial() {
 	if c.dial == 0 && c.rc != nil {
-		c.dial = c.h.o.Outcomes.BeginDial(httpsite.OriginOf(c.requester))
+		c.dial = c.h.o.Outcomes.BeginDial(loophttp.OriginOf(c.requester))
 	}
 }
 

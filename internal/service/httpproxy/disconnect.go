@@ -6,9 +6,9 @@ import (
 	"io"
 	"os"
 
-	"github.com/kzfast/kzfast/internal/h2client"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/upstream"
+	"github.com/kzfast/kzfast/internal/upstream/h2client"
 )
 
 // This file handles the end of a backend connection, and decides whether its request is retried or fails.

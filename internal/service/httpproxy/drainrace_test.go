@@ -6,15 +6,15 @@ import (
 	"testing"
 	"time"
 
+	"github.com/kzfast/kzfast/internal/pacing"
 	"github.com/kzfast/kzfast/internal/session"
-	"github.com/kzfast/kzfast/internal/session/httpsite"
+	"github.com/kzfast/kzfast/internal/session/loophttp"
 	"github.com/kzfast/kzfast/internal/upstream"
-	"github.com/kzfast/kzfast/internal/util/pacing"
 )
 
 // A drainingVisit drains the backend once its request has a lease, as an operator may on another goroutine.
 type drainingVisit struct {
-	httpsite.RequestContext
+	loophttp.RequestContext
 	endpoint *upstream.Endpoint
 }
 
@@ -27,11 +27,11 @@ func (v drainingVisit) Request() *session.Request {
 
 // A drainingSite has a backend whose listen queue overflows.
 type drainingSite struct {
-	httpsite.Handler
+	loophttp.Handler
 	pool *upstream.Pool
 }
 
-func (s drainingSite) Serve(v httpsite.RequestContext) httpsite.RequestHandler {
+func (s drainingSite) Serve(v loophttp.RequestContext) loophttp.RequestHandler {
 	endpoint := s.pool.Endpoints()[0]
 	dial := func() pacing.Ticket {
 		l := s.pool.NewLease(upstream.Request{})

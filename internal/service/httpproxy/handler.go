@@ -26,10 +26,10 @@ import (
 	"net/url"
 	"time"
 
+	"github.com/kzfast/kzfast/balance/outcomes"
 	"github.com/kzfast/kzfast/internal/httpproto/headers"
-	"github.com/kzfast/kzfast/internal/outcomes"
-	"github.com/kzfast/kzfast/internal/service/mode"
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/session/mode"
 	"github.com/kzfast/kzfast/internal/upstream"
 	"github.com/kzfast/kzfast/internal/util/idle"
 	"github.com/kzfast/kzfast/internal/util/throttle"

@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"net/url"
 
-	"github.com/kzfast/kzfast/internal/h2client"
 	"github.com/kzfast/kzfast/internal/httpproto/http2"
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/upstream/h2client"
 	"github.com/kzfast/kzfast/internal/util/buffers"
 )
 

@@ -5,7 +5,7 @@ import "github.com/kzfast/kzfast/internal/httpproto/http1"
 // NTLM and Negotiate authenticate a connection rather than a request (RFC 4559 §6). A backend socket that has carried
 // such a request is private: it is never pooled, serves only that client's connection, and is closed with it.
 
-// A privateConn ties a backend socket to one client connection, as the [httpsite.Companion] of that connection.
+// A privateConn ties a backend socket to one client connection, as the [loophttp.Companion] of that connection.
 type privateConn struct {
 	c         *connection
 	hasClient bool
@@ -41,7 +41,7 @@ func (l *privateConn) take() *connection {
 	return l.c
 }
 
-// Close implements [httpsite.Companion]. A response that is under way may outlast the client's connection.
+// Close implements [loophttp.Companion]. A response that is under way may outlast the client's connection.
 func (l *privateConn) Close() {
 	l.hasClient = false
 	if l.isIdle() {

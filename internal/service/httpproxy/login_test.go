@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/kzfast/kzfast/internal/resume"
+	"github.com/kzfast/kzfast/internal/session/resume"
 	"github.com/kzfast/kzfast/internal/testutil/freeport"
 )
 

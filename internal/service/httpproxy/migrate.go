@@ -4,17 +4,17 @@ import (
 	"bytes"
 	"net/netip"
 
+	"github.com/kzfast/kzfast/balance/outcomes"
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
-	"github.com/kzfast/kzfast/internal/outcomes"
 	"github.com/kzfast/kzfast/internal/session"
-	"github.com/kzfast/kzfast/internal/session/httpsite"
+	"github.com/kzfast/kzfast/internal/session/loophttp"
 	"github.com/kzfast/kzfast/internal/upstream"
 )
 
 // Activate makes h the current handler after a reload, in place of the previous one with the same [upstream.State].
 func (h *Handler) Activate() { h.upstreams.Activate() }
 
-// IsWaiting implements [httpsite.RequestHandler].
+// IsWaiting implements [loophttp.RequestHandler].
 func (c requestHandler) IsWaiting() bool { return !c.connected }
 
 // followLease moves an unsent request to the handler whose pool selected its backend, which is a newer handler if a
@@ -45,7 +45,7 @@ func (c *connection) followLease() error {
 // An upgradeClaim counts an upgraded connection towards its backend's load. It replaces the request handler, so that
 // the request's state, and after a reload the old [Handler], can be freed.
 type upgradeClaim struct {
-	httpsite.NopRequestHandler
+	loophttp.NopRequestHandler
 	lease upstream.Lease
 }
 
@@ -72,10 +72,10 @@ func (t *upgradeClaim) Placement() session.Placement {
 	return session.Placement{Backend: t.lease.URI(), HashKey: r.Key, Pin: r.Pin, RelayedTo: t.lease.RelayedTo()}
 }
 
-// Abandoned implements [httpsite.RequestHandler].
+// Abandoned implements [loophttp.RequestHandler].
 func (t *upgradeClaim) Abandoned(c session.Session) { t.lease.Admission().RecordFirstReplyWait(c) }
 
-// Outcomes implements [httpsite.RequestHandler].
+// Outcomes implements [loophttp.RequestHandler].
 func (t *upgradeClaim) Outcomes() *outcomes.Recorder { return t.lease.Owner().(*Handler).o.Outcomes }
 
 func (t *upgradeClaim) Disconnected() { t.lease.Release() }

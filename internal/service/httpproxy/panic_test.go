@@ -9,16 +9,16 @@ import (
 	"testing"
 
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
-	"github.com/kzfast/kzfast/internal/session/httpsite"
+	"github.com/kzfast/kzfast/internal/session/loophttp"
 	"github.com/kzfast/kzfast/internal/upstream"
 )
 
 // A faultySite panics once, at a named step of the request for /a/victim.
 type faultySite struct {
-	httpsite.Handler
+	loophttp.Handler
 	step        string
 	hasPanicked bool
-	before      map[httpsite.RequestContext]bool // the visits from before the panic
+	before      map[loophttp.RequestContext]bool // the visits from before the panic
 	reused      int                              // of these, afterwards
 }
 
@@ -29,7 +29,7 @@ func (s *faultySite) reach(step string) {
 	}
 }
 
-func (s *faultySite) Serve(v httpsite.RequestContext) httpsite.RequestHandler {
+func (s *faultySite) Serve(v loophttp.RequestContext) loophttp.RequestHandler {
 	if !s.hasPanicked {
 		s.before[v] = true
 	} else if s.before[v] {
@@ -45,7 +45,7 @@ func (s *faultySite) Serve(v httpsite.RequestContext) httpsite.RequestHandler {
 }
 
 type faultyVisitor struct {
-	httpsite.RequestHandler
+	loophttp.RequestHandler
 	site *faultySite
 }
 
@@ -56,7 +56,7 @@ func (v faultyVisitor) Body(p []byte, whole bool) {
 }
 
 type faultyVisit struct {
-	httpsite.RequestContext
+	loophttp.RequestContext
 	site *faultySite
 }
 
@@ -92,7 +92,7 @@ func newPanicRig(t *testing.T, step string) *panicRig {
 		_, _ = w.Write(body)
 	}), Options{})
 	r.on(func() {
-		r.site = &faultySite{Handler: r.route.Handler, step: step, before: make(map[httpsite.RequestContext]bool)}
+		r.site = &faultySite{Handler: r.route.Handler, step: step, before: make(map[loophttp.RequestContext]bool)}
 		r.route.Handler = r.site
 	})
 	r.wantEcho("first")

@@ -4,11 +4,11 @@ import (
 	"net/netip"
 	"time"
 
-	"github.com/kzfast/kzfast/internal/h2client"
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/session"
-	"github.com/kzfast/kzfast/internal/session/httpsite"
+	"github.com/kzfast/kzfast/internal/session/loophttp"
 	"github.com/kzfast/kzfast/internal/upstream"
+	"github.com/kzfast/kzfast/internal/upstream/h2client"
 	"github.com/kzfast/kzfast/internal/util/idle"
 	"github.com/kzfast/kzfast/internal/util/monotonic"
 )
@@ -90,7 +90,7 @@ func newServiceBudget(o *Options) *idle.IdleBudget {
 
 // take selects a backend for the request, and returns a connection to it: an idle one, or one that has yet to be
 // dialed. err is the result of acquiring the lease, and the connection is never nil.
-func (s *acceptHandler) take(v httpsite.Requester, lease upstream.Lease) (c *connection, err error) {
+func (s *acceptHandler) take(v loophttp.Requester, lease upstream.Lease) (c *connection, err error) {
 	h, w := s.h, v.Worker()
 	p := h.poolOf(w)
 	own, attached := v.Attached().(*privateConn)
@@ -120,7 +120,7 @@ func (s *acceptHandler) take(v httpsite.Requester, lease upstream.Lease) (c *con
 
 // idle takes an idle connection to an endpoint out of p, or returns nil. noRetry says that the request cannot be retried.
 // A connection through a tunnel serves only the client address that the inner gateway was told.
-func (h *Handler) idle(p *idlePool, at *upstream.Endpoint, isCall bool, v httpsite.Requester, noRetry bool) *connection {
+func (h *Handler) idle(p *idlePool, at *upstream.Endpoint, isCall bool, v loophttp.Requester, noRetry bool) *connection {
 	key := idleKey{endpoint: at, isCall: isCall}
 	if h.backends[at.Backend.Index].Reversed {
 		key.client = v.RemoteAddr().Addr()

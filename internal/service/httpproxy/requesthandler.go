@@ -1,13 +1,13 @@
 package httpproxy
 
 import (
-	"github.com/kzfast/kzfast/internal/outcomes"
+	"github.com/kzfast/kzfast/balance/outcomes"
 	"github.com/kzfast/kzfast/internal/session"
-	"github.com/kzfast/kzfast/internal/session/httpsite"
+	"github.com/kzfast/kzfast/internal/session/loophttp"
 	"github.com/kzfast/kzfast/internal/util/buffers"
 )
 
-// A requestHandler adapts a backend connection to [httpsite.RequestHandler], and so receives the events of the client.
+// A requestHandler adapts a backend connection to [loophttp.RequestHandler], and so receives the events of the client.
 type requestHandler struct{ *connection }
 
 // Body forwards or buffers the next bytes of the request body.
@@ -34,10 +34,10 @@ func (c requestHandler) Disconnected() {
 	c.closeSocket(session.Transport.Abort)
 }
 
-// Abandoned implements [httpsite.RequestHandler].
+// Abandoned implements [loophttp.RequestHandler].
 func (c requestHandler) Abandoned(session.Session) {
 	if c.requester != nil {
-		c.h.o.Outcomes.GiveUp(c.dial, httpsite.OriginOf(c.requester))
+		c.h.o.Outcomes.GiveUp(c.dial, loophttp.OriginOf(c.requester))
 		c.dial = 0
 	}
 	if c.t == nil || c.requester == nil || c.responding { // The request is still queued, or already has a response.
@@ -97,8 +97,8 @@ func (c *connection) sendBody(p []byte, whole bool) {
 	}
 }
 
-// Divert implements [httpsite.Proxy].
-func (c requestHandler) Divert(to httpsite.RequestContext) {
+// Divert implements [loophttp.Proxy].
+func (c requestHandler) Divert(to loophttp.RequestContext) {
 	c.requester, c.rc, c.dechunk = to, to, true
 	c.host, c.public, c.requestHead = nil, nil, nil // Only the response head needed these.
 }

@@ -8,14 +8,14 @@ import (
 
 	"github.com/kzfast/kzfast/internal/httpproto/headers"
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
-	"github.com/kzfast/kzfast/internal/session/httpsite"
+	"github.com/kzfast/kzfast/internal/session/loophttp"
 	"github.com/kzfast/kzfast/internal/upstream/outage"
 )
 
 // fail fills in the response for a backend that has failed with err.
-func (h *Handler) fail(rc httpsite.RequestContext, err error) {
+func (h *Handler) fail(rc loophttp.RequestContext, err error) {
 	r, status := rc.Reply(), outage.Status(err)
-	h.o.Outcomes.Respond(httpsite.OriginOf(rc), status)
+	h.o.Outcomes.Respond(loophttp.OriginOf(rc), status)
 	if h.o.CompatErrors {
 		status = http.StatusGatewayTimeout
 	}

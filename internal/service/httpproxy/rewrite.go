@@ -8,7 +8,7 @@ import (
 
 	"github.com/kzfast/kzfast/internal/httpproto/headers"
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
-	"github.com/kzfast/kzfast/internal/service/mode"
+	"github.com/kzfast/kzfast/internal/session/mode"
 )
 
 // A rewriter maps a backend's URLs, cookie domains and cookie paths to the gateway's public ones. It is immutable.

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/kzfast/kzfast/internal/httpproto/headers"
-	"github.com/kzfast/kzfast/internal/service/mode"
+	"github.com/kzfast/kzfast/internal/session/mode"
 )
 
 func TestMapLocation(t *testing.T) {

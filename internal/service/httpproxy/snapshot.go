@@ -8,9 +8,9 @@ import (
 
 	"github.com/kzfast/kzfast/internal/httpproto/headers"
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
-	"github.com/kzfast/kzfast/internal/reload/columns"
 	"github.com/kzfast/kzfast/internal/session"
-	"github.com/kzfast/kzfast/internal/session/httpsite"
+	"github.com/kzfast/kzfast/internal/session/loophttp"
+	"github.com/kzfast/kzfast/internal/snapshot/columns"
 	"github.com/kzfast/kzfast/internal/upstream"
 	"github.com/kzfast/kzfast/internal/util/buffers"
 	"github.com/kzfast/kzfast/internal/util/runclock"
@@ -69,7 +69,7 @@ type TrailersSnapshot struct {
 	Line []byte
 }
 
-// Snapshot implements [httpsite.Snapshotter].
+// Snapshot implements [loophttp.Snapshotter].
 func (c requestHandler) Snapshot(p session.Passage) (_ any, ok bool) {
 	a, r := &c.req, c.lease.Request()
 	k := &RequestSnapshot{
@@ -107,8 +107,8 @@ func (c requestHandler) Snapshot(p session.Passage) (_ any, ok bool) {
 	return k, ok
 }
 
-// Continue implements [httpsite.HandlerSnapshot].
-func (k *RequestSnapshot) Continue(rc httpsite.RequestContext, at httpsite.Handler, p session.Passage) httpsite.RequestHandler {
+// Continue implements [loophttp.HandlerSnapshot].
+func (k *RequestSnapshot) Continue(rc loophttp.RequestContext, at loophttp.Handler, p session.Passage) loophttp.RequestHandler {
 	s, ok := at.(*acceptHandler)
 	if !ok {
 		return nil
@@ -142,7 +142,7 @@ func (k *RequestSnapshot) Continue(rc httpsite.RequestContext, at httpsite.Handl
 }
 
 // restore rebuilds the connection's state from k, except for its transport.
-func (k *RequestSnapshot) restore(s *acceptHandler, rc httpsite.RequestContext) (*connection, error) {
+func (k *RequestSnapshot) restore(s *acceptHandler, rc loophttp.RequestContext) (*connection, error) {
 	h, w, a := s.h, rc.Worker(), &k.Asked
 	backend, err := h.backendOf(k.BackEnd)
 	if err != nil {

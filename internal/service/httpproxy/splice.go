@@ -1,8 +1,8 @@
 package httpproxy
 
-import "github.com/kzfast/kzfast/internal/session/httpsite"
+import "github.com/kzfast/kzfast/internal/session/loophttp"
 
-var _ httpsite.Proxy = requestHandler{}
+var _ loophttp.Proxy = requestHandler{}
 
 // Splice implements engine.Splicer for the response body. Response heads and chunk framing go through Data, and so does
 // the last byte: only a read reveals that a backend sent more than it announced, which the next request would take for
@@ -18,7 +18,7 @@ func (c *connection) Splice(fd int) int {
 	return moved
 }
 
-// SpliceBody implements [httpsite.Proxy]. It splices nothing while the request is buffered, or while Expect:
+// SpliceBody implements [loophttp.Proxy]. It splices nothing while the request is buffered, or while Expect:
 // 100-continue is pending, because the first body bytes have to end that wait.
 func (c requestHandler) SpliceBody(fd, n int) int {
 	if c.t == nil || c.early != nil || c.buffer != nil || c.req.expectsContinue {

@@ -10,7 +10,7 @@ import (
 	"net/http"
 
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
-	"github.com/kzfast/kzfast/internal/session/httpsite"
+	"github.com/kzfast/kzfast/internal/session/loophttp"
 )
 
 // A Response gives all methods and paths the same response. It is immutable and safe for any goroutine.
@@ -31,8 +31,8 @@ func NewResponse(status int, contentType string, body []byte) *Response {
 	return s
 }
 
-// Serve implements [httpsite.Handler].
-func (s *Response) Serve(rc httpsite.RequestContext) httpsite.RequestHandler {
+// Serve implements [loophttp.Handler].
+func (s *Response) Serve(rc loophttp.RequestContext) loophttp.RequestHandler {
 	r := rc.Reply()
 	r.Status, r.Reason, r.Fields, r.Body = s.status, s.reason, append(r.Fields, s.fields...), s.body
 	return nil

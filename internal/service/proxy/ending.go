@@ -7,9 +7,9 @@ import (
 	"net/netip"
 	"time"
 
-	"github.com/kzfast/kzfast/internal/outcomes"
-	"github.com/kzfast/kzfast/internal/service/mode"
+	"github.com/kzfast/kzfast/balance/outcomes"
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/session/mode"
 	"github.com/kzfast/kzfast/internal/upstream"
 	"github.com/kzfast/kzfast/internal/upstream/outage"
 	"github.com/kzfast/kzfast/wsproto"

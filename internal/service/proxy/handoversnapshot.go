@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/internal/httpproto/headers"
-	"github.com/kzfast/kzfast/internal/replay"
+	"github.com/kzfast/kzfast/internal/session/replay"
 	"github.com/kzfast/kzfast/internal/session/websocket"
 	"github.com/kzfast/kzfast/internal/upstream"
 )

@@ -4,9 +4,9 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/kzfast/kzfast/internal/outcomes"
-	"github.com/kzfast/kzfast/internal/replay"
+	"github.com/kzfast/kzfast/balance/outcomes"
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/session/replay"
 	"github.com/kzfast/kzfast/internal/session/websocket"
 	"github.com/kzfast/kzfast/internal/upstream"
 	"github.com/kzfast/kzfast/internal/util/buffers"

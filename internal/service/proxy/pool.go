@@ -4,9 +4,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/kzfast/kzfast/internal/dialinfo"
-	"github.com/kzfast/kzfast/internal/service/mode"
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/session/mode"
+	"github.com/kzfast/kzfast/internal/transport/dialinfo"
 	"github.com/kzfast/kzfast/internal/upstream"
 	"github.com/kzfast/kzfast/wsproto"
 )

@@ -5,8 +5,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/kzfast/kzfast/internal/service/mode"
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/session/mode"
 	"github.com/kzfast/kzfast/internal/testutil/sessiontest"
 	"github.com/kzfast/kzfast/wsproto"
 )

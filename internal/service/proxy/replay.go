@@ -4,8 +4,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/kzfast/kzfast/internal/replay"
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/session/replay"
 	"github.com/kzfast/kzfast/internal/util/buffers"
 	"github.com/kzfast/kzfast/wsproto"
 )

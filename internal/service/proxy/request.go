@@ -11,11 +11,11 @@ import (
 	"sync"
 	"time"
 
-	"github.com/kzfast/kzfast/internal/httpadapter"
 	"github.com/kzfast/kzfast/internal/httpproto/headers"
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
+	"github.com/kzfast/kzfast/internal/service/httpadapter"
 	"github.com/kzfast/kzfast/internal/session"
-	"github.com/kzfast/kzfast/internal/session/httpsite"
+	"github.com/kzfast/kzfast/internal/session/loophttp"
 	"github.com/kzfast/kzfast/internal/upstream"
 	"github.com/kzfast/kzfast/internal/util/runclock"
 )
@@ -28,7 +28,7 @@ func (s *Service) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 }
 
 // HTTPHandler returns an adapter through which the event loops pass plain HTTP requests to [Service.ServeHTTP].
-func (s *Service) HTTPHandler() httpsite.Handler {
+func (s *Service) HTTPHandler() loophttp.Handler {
 	return httpadapter.New(s, httpadapter.Options{HalfClose: true, Forwards: true, Layout: http1.LayoutDateLast})
 }
 

@@ -5,10 +5,10 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/kzfast/kzfast/internal/dialer"
-	"github.com/kzfast/kzfast/internal/service/mode"
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/session/mode"
 	"github.com/kzfast/kzfast/internal/testutil/looptest"
+	"github.com/kzfast/kzfast/internal/upstream/dialer"
 )
 
 // A tunnelLoop dials connections that want to know for whom they are.

@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
-	"github.com/kzfast/kzfast/internal/service/mode"
 	"github.com/kzfast/kzfast/internal/session"
-	"github.com/kzfast/kzfast/internal/session/httpsite"
+	"github.com/kzfast/kzfast/internal/session/loophttp"
+	"github.com/kzfast/kzfast/internal/session/mode"
 	"github.com/kzfast/kzfast/internal/testutil/looptest"
 	"github.com/kzfast/kzfast/internal/upstream"
 	"github.com/kzfast/kzfast/wsproto"
@@ -28,7 +28,7 @@ func (r *rig) reload(o Options, clients ...*client) (next *rig, p *passage) {
 	next, p = newRig(r.t, o), new(passage)
 	next.s.RestoreLoopState(next.w, looptest.Carried(r.t, r.s.SnapshotLoopState(r.w, p)), p)
 	for _, c := range clients {
-		kept, ok := c.recv.(httpsite.Snapshotter).Snapshot(p)
+		kept, ok := c.recv.(loophttp.Snapshotter).Snapshot(p)
 		if !ok {
 			r.t.Fatal("a client cannot go on")
 		}

@@ -3,9 +3,9 @@ package proxy
 import (
 	"testing"
 
-	"github.com/kzfast/kzfast/internal/dialer"
-	"github.com/kzfast/kzfast/internal/service/mode"
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/session/mode"
+	"github.com/kzfast/kzfast/internal/upstream/dialer"
 )
 
 // Every connection to a TLS back end goes through what puts TLS over it, whatever

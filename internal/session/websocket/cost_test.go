@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/kzfast/kzfast/internal/clientlimit"
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/session/clientlimit"
 	"github.com/kzfast/kzfast/internal/testutil/cost"
 	"github.com/kzfast/kzfast/internal/testutil/sessiontest"
 	"github.com/kzfast/kzfast/wsproto"

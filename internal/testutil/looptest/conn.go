@@ -6,8 +6,8 @@ import (
 	"net/netip"
 	"time"
 
-	"github.com/kzfast/kzfast/internal/dialinfo"
 	"github.com/kzfast/kzfast/internal/transport"
+	"github.com/kzfast/kzfast/internal/transport/dialinfo"
 )
 
 // A Handler receives the events of a [Conn].

@@ -11,7 +11,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/kzfast/kzfast/internal/dialinfo"
+	"github.com/kzfast/kzfast/internal/transport/dialinfo"
 )
 
 // A Loop is a session.Loop; T is session.Transport.

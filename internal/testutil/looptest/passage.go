@@ -5,7 +5,7 @@ import (
 	"encoding/gob"
 	"testing"
 
-	"github.com/kzfast/kzfast/internal/reload/columns"
+	"github.com/kzfast/kzfast/internal/snapshot/columns"
 )
 
 // A Passage is a session.Passage; T is session.Transport. Connections reach the new process as

@@ -91,7 +91,7 @@ func (f *Format) record(t *testing.T, dir string) {
 	}
 }
 
-// testdataDir finds internal/reload/formats/testdata from any package's directory.
+// testdataDir finds internal/snapshot/formats/testdata from any package's directory.
 func testdataDir(t *testing.T) string {
 	t.Helper()
 	dir, err := os.Getwd()
@@ -100,7 +100,7 @@ func testdataDir(t *testing.T) string {
 	}
 	for ; ; dir = filepath.Dir(dir) {
 		if _, err := os.Stat(filepath.Join(dir, "go.mod")); err == nil {
-			return filepath.Join(dir, "internal", "reload", "formats", "testdata")
+			return filepath.Join(dir, "internal", "snapshot", "formats", "testdata")
 		} else if !errors.Is(err, fs.ErrNotExist) || dir == filepath.Dir(dir) {
 			t.Fatalf("no module: %v", err)
 		}

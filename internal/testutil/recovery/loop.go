@@ -8,9 +8,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/kzfast/kzfast/internal/pacing"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/transport"
-	"github.com/kzfast/kzfast/internal/util/pacing"
 )
 
 // A Loop is a [session.Loop] in a bubble, with a network that has no delay and no backpressure. Its clock and its timers

@@ -1,4 +1,4 @@
-// Package sitetest runs a [httpsite.Handler] behind a real event loop and HTTP server, for tests.
+// Package sitetest runs a [loophttp.Handler] behind a real event loop and HTTP server, for tests.
 package sitetest
 
 import (
@@ -12,12 +12,12 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/engine"
-	"github.com/kzfast/kzfast/internal/dialer"
 	"github.com/kzfast/kzfast/internal/front"
 	"github.com/kzfast/kzfast/internal/front/resolve"
 	"github.com/kzfast/kzfast/internal/httpproto/origin"
 	"github.com/kzfast/kzfast/internal/session"
-	"github.com/kzfast/kzfast/internal/session/httpsite"
+	"github.com/kzfast/kzfast/internal/session/loophttp"
+	"github.com/kzfast/kzfast/internal/upstream/dialer"
 )
 
 // Date stands for the value of every Date header in the result of [Server.Raw].
@@ -55,7 +55,7 @@ func Port(route *front.Route) *front.Port {
 }
 
 // ServeSite is [Serve] for a route without options.
-func ServeSite(t testing.TB, s httpsite.Handler) *Server { return Serve(t, &front.Route{Handler: s}) }
+func ServeSite(t testing.TB, s loophttp.Handler) *Server { return Serve(t, &front.Route{Handler: s}) }
 
 // Dial opens a connection, which times out after a minute and ends with the test, and sends text.
 func (s *Server) Dial(t testing.TB, text string) *net.TCPConn {

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/kzfast/kzfast/internal/httpproto/sse"
+	"github.com/kzfast/kzfast/wsproto/sse"
 )
 
 // parseStream feeds pieces and shows what a client sees.

@@ -3,7 +3,7 @@
 // files. Line numbers stay as they are.
 //
 //	go run ./internal/testutil/cost/overlay bin/cost
-//	go test -overlay bin/cost/overlay.json -run '^FuzzCost' ./internal/h2server
+//	go test -overlay bin/cost/overlay.json -run '^FuzzCost' ./internal/front/h2server
 //
 // The overlay holds copies, so write it again after each change to the product.
 package main

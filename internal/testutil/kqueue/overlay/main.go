@@ -1,7 +1,7 @@
 // Overlay writes OUT/overlay.json, with which Go builds on Linux the files that it would build on macOS, against
 // package kqueue. It applies to the given files and to all below the given directories, and changes none of their files.
 //
-//	go run ./internal/testutil/kqueue/overlay bin/kqueue engine internal/listeners
+//	go run ./internal/testutil/kqueue/overlay bin/kqueue engine internal/gateway/listeners
 //	go test -overlay bin/kqueue/overlay.json ./engine
 package main
 

@@ -12,7 +12,7 @@ var locals = []patch{
 	{"cluster", "resolver.Default", "resolver.OfProcess()"},
 	{"conf", "resolver.Default", "resolver.OfProcess()"},
 	{"internal", "resolver.Default", "resolver.OfProcess()"},
-	{"internal/download", "devNull = sync.OnceValue(", "devNull = oncePerProcess(sync.OnceValue, "},
+	{"internal/service/download", "devNull = sync.OnceValue(", "devNull = oncePerProcess(sync.OnceValue, "},
 	{"internal/session", "ids.", "idsOfProcess()."},
 	{"internal/util/runclock", "latest.", "latestOfProcess()."},
 }

@@ -12,7 +12,7 @@ import (
 
 	"github.com/kzfast/kzfast/internal/admin/access"
 	"github.com/kzfast/kzfast/internal/admin/api"
-	"github.com/kzfast/kzfast/internal/admin/cli"
+	"github.com/kzfast/kzfast/internal/command/cli"
 	"github.com/kzfast/kzfast/internal/testutil/sim/world"
 )
 

@@ -10,8 +10,8 @@ import (
 
 	"github.com/kzfast/kzfast/conf"
 	"github.com/kzfast/kzfast/internal/gateway"
-	"github.com/kzfast/kzfast/internal/reload/dryrun"
-	"github.com/kzfast/kzfast/internal/reload/snapshot"
+	"github.com/kzfast/kzfast/internal/gateway/reload/dryrun"
+	"github.com/kzfast/kzfast/internal/gateway/reload/snapshot"
 )
 
 // Upgrade takes a snapshot, and restores it in a new process that inherits the descriptors. An error means that the upgrade

@@ -1,0 +1,67 @@
+package setup
+
+import (
+	"fmt"
+	"net/url"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+)
+
+// Files sets a directory to serve at the paths that no backend takes. It ignores an empty name, and must be called
+// after Behind if there is a backend.
+func (p *Plan) Files(dir string) error {
+	if dir == "" {
+		return nil
+	}
+	info, err := os.Stat(dir)
+	switch {
+	case err != nil:
+		return fmt.Errorf("%w; name the directory that has index.html", err)
+	case !info.IsDir():
+		return correct(filepath.Dir(dir), "%s is not a directory", dir)
+	}
+	if i := slices.IndexFunc(p.routes, func(b backEnd) bool { return b.Route == "" && b.HTTP() }); i >= 0 {
+		return fmt.Errorf("the files and %s would both take every path; say which paths go to the backend, as in --behind /api,/ws=%s",
+			p.routes[i].Connect, strings.TrimSuffix(p.routes[i].Connect, "/"))
+	}
+	if dir, err = filepath.Abs(dir); err != nil {
+		return err
+	}
+	return p.setRoutes(append([]backEnd{{Name: "files", Type: "directory", Path: "/", Directory: dir}}, p.routes...))
+}
+
+// DirectoryURI returns the directory as a file URI for <directory>, where a plain path would be relative to the web
+// root.
+func (b backEnd) DirectoryURI() string {
+	u := url.URL{Scheme: "file", Path: "/" + strings.TrimPrefix(filepath.ToSlash(b.Directory), "/")}
+	return u.String()
+}
+
+// CheckKeyDirectory fails if keys would be generated in dir, and that is among the files. The gateway refuses requests for
+// the keys that its configuration names, but dir may keep those of earlier configurations too.
+func (p *Plan) CheckKeyDirectory(dir string) error {
+	if (p.NeedsKeyFile() || p.Secure() && !p.HasCertificate()) && p.serves(dir) {
+		return fmt.Errorf("clients could download the private keys in %s; keep them outside of %s", resolved(dir), p.back.Directory)
+	}
+	return nil
+}
+
+// serves reports whether clients could download path, because it is in the served directory and not hidden.
+func (p *Plan) serves(path string) bool {
+	if p.back.Directory == "" {
+		return false
+	}
+	below, err := filepath.Rel(resolved(p.back.Directory), resolved(path))
+	return err == nil && (below == "." || !strings.Contains("/"+filepath.ToSlash(below), "/."))
+}
+
+// resolved returns the absolute path without symbolic links, as far as it exists.
+func resolved(path string) string {
+	path, _ = filepath.Abs(path) // This fails only without a working directory, in which case Files has failed.
+	if target, err := filepath.EvalSymlinks(path); err == nil {
+		return target
+	}
+	return path
+}

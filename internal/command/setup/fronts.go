@@ -1,0 +1,134 @@
+package setup
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// setFronts takes all addresses that clients connect to.
+//
+// The main one names the admin socket, the services and a generated certificate, so it must be the same after an upgrade.
+// It is the first of several host names, as in release 1.3.0, and the last of any other list, as in 1.2.0.
+func (p *Plan) setFronts(list []front) error {
+	main := list[0]
+	if slices.ContainsFunc(list, func(f front) bool { return !f.isAliasOf(main) }) {
+		main = list[len(list)-1]
+	}
+	fronts := []front{main}
+	for _, f := range list {
+		if slices.Contains(fronts, f) {
+			continue
+		}
+		for _, other := range fronts {
+			if err := p.checkPair(other, f); err != nil {
+				return err
+			}
+		}
+		fronts = append(fronts, f)
+	}
+	p.fronts, p.certificate = fronts, certificate{}
+	p.selectGroup(main)
+	return nil
+}
+
+// isAliasOf reports whether f and other differ at most in their host names.
+func (f front) isAliasOf(other front) bool {
+	return f == other || f.at(other.Host) == other && !wildcard(f.Host) && !wildcard(other.Host)
+}
+
+// checkPair returns an error if one gateway cannot serve both addresses a and b.
+func (p *Plan) checkPair(a, b front) error {
+	switch {
+	case p.Firewall:
+		return fmt.Errorf("%s: a tunnel is written for one address; keep %s, and add the others to both files", p.address(b), p.address(a))
+	case a.Port != b.Port:
+	case a.Secure != b.Secure:
+		return fmt.Errorf("%s and %s need port %s with and without TLS; give one of them another port", p.address(a), p.address(b), a.Port)
+	case (a.Host == b.Host || wildcard(a.Host) && wildcard(b.Host)) && p.sharePath(a, b):
+		return fmt.Errorf("%s and %s take the same requests; keep one of them", p.address(a), p.address(b))
+	}
+	return nil
+}
+
+// sharePath reports whether a service below a would have the path of one below b.
+func (p *Plan) sharePath(a, b front) bool {
+	return slices.ContainsFunc(p.routes, func(x backEnd) bool {
+		return slices.ContainsFunc(p.routes, func(y backEnd) bool { return !(x.IsLogin && y.IsLogin) && a.pathOf(x) == b.pathOf(y) })
+	})
+}
+
+// pathOf returns the path of a route without a final slash.
+func (f front) pathOf(b backEnd) string { return strings.TrimSuffix(f.below(b).Path, "/") }
+
+// below returns the address of a route. That of the login pages is absolute, because their server writes the links to them.
+func (f front) below(b backEnd) front {
+	switch {
+	case b.IsLogin:
+		f.Path = b.Route
+	case b.Route != "":
+		f.Path = strings.TrimSuffix(f.Path, "/") + b.Route
+	}
+	return f
+}
+
+// selectGroup narrows p to the address first and its aliases.
+func (p *Plan) selectGroup(first front) {
+	p.front = first
+	p.aliases = p.hostsOf(func(f front) bool { return f != first && f.isAliasOf(first) })
+}
+
+// groups returns a plan for each set of aliases, the main one first. Each needs services of its own, because a service has one
+// bind for each scheme.
+func (p *Plan) groups() []*Plan {
+	list := []*Plan{p}
+	for _, f := range p.fronts {
+		if !slices.ContainsFunc(list, func(g *Plan) bool { return f.isAliasOf(g.front) }) {
+			g := *p
+			g.selectGroup(f)
+			list = append(list, &g)
+		}
+	}
+	return list
+}
+
+// hostsOf returns the distinct hosts of the fronts that match.
+func (p *Plan) hostsOf(matches func(front) bool) (hosts []string) {
+	for _, f := range p.fronts {
+		if matches(f) && !slices.Contains(hosts, f.Host) {
+			hosts = append(hosts, f.Host)
+		}
+	}
+	return hosts
+}
+
+// secureHosts returns the hosts that need a certificate.
+func (p *Plan) secureHosts() []string { return p.hostsOf(func(f front) bool { return f.Secure }) }
+
+// socketHosts returns the hosts that share a port with this group, and must therefore listen at the same addresses.
+func (p *Plan) socketHosts() []string {
+	return append(p.frontHosts(), p.hostsOf(func(f front) bool { return f.Port == p.front.Port })...)
+}
+
+// uniqueSuffix returns suffix, with a number if it is taken.
+func uniqueSuffix(taken map[string]bool, suffix string) string {
+	unique := suffix
+	for n := 2; taken[unique]; n++ {
+		unique = suffix + "-" + strconv.Itoa(n)
+	}
+	return unique
+}
+
+// SharesBind reports whether service-defaults can say where the members listen.
+func (p *Plan) SharesBind() bool {
+	return !slices.ContainsFunc(p.fronts, func(f front) bool { return !f.isAliasOf(p.fronts[0]) })
+}
+
+// HasOwnBind reports whether a service has options for its socket.
+func (p *Plan) HasOwnBind() bool {
+	return p.ListensEverywhere() || len(p.Members) > 0 && !p.SharesBind() || p.IsOptional()
+}
+
+// IsOptional reports whether the gateway starts without the port of this front, as release 1.2.0 did.
+func (p *Plan) IsOptional() bool { return p.front.Port != p.fronts[0].Port }

@@ -1,0 +1,43 @@
+package setup
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"strings"
+
+	"github.com/kzfast/kzfast/conf"
+	"github.com/kzfast/kzfast/internal/util/unixsock"
+)
+
+// standIn takes the place of a Unix socket while the rules for all backends are applied to its URI.
+const standIn = "socket.invalid:1"
+
+// parseSocketBackEnd is parseBackEnd for a URI that names a Unix socket. It makes the socket's path absolute.
+func parseSocketBackEnd(uri, route string) (backEnd, error) {
+	dir, err := os.Getwd()
+	if err != nil {
+		return backEnd{}, fmt.Errorf("%s: %w", uri, err)
+	}
+	scheme, rest, _ := strings.Cut(uri, "://")
+	if brokers[strings.ToLower(scheme)] != "" {
+		uri = "tcp://" + rest
+	}
+	u, err := conf.ParseBackend(uri, dir)
+	if err != nil {
+		return backEnd{}, err
+	}
+	_, target, _ := strings.Cut(rest[len(unixsock.Prefix):], ":")
+	b, err := parseBackEnd(scheme+"://"+standIn+target, route)
+
+	socket := strings.TrimPrefix(conf.URI{Socket: u.Socket}.String(), "://")
+	restore := strings.NewReplacer(standIn+"/", socket+":/", standIn, socket).Replace
+	if c, ok := errors.AsType[*Correction](err); ok {
+		return b, correct(restore(c.Answer), "%s", restore(c.Fault.Error()))
+	}
+	if err != nil {
+		return b, errors.New(restore(err.Error()))
+	}
+	b.Connect = restore(b.Connect)
+	return b, nil
+}

@@ -1,0 +1,106 @@
+package accept
+
+import (
+	"bytes"
+	"cmp"
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"io"
+	"net"
+	"slices"
+
+	"github.com/kzfast/kzfast/engine"
+	"github.com/kzfast/kzfast/internal/certs/acme"
+	"github.com/kzfast/kzfast/internal/front"
+	"github.com/kzfast/kzfast/internal/gateway/trust"
+	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/transport"
+)
+
+// CertificateOn returns the verified certificate chain of the client of t, from its own certificate to a trusted
+// authority, or nil if it has none. The certificate of a proxy or member that forwards a client does not count as that
+// client's.
+func CertificateOn(t front.Client) []*x509.Certificate { return unlessMember(peerOf(t).Chain) }
+
+// peerOf returns the peer of c's connection, or the zero value if c has only an address.
+func peerOf(c front.Client) transport.Peer {
+	if t, ok := c.(session.Transport); ok {
+		return t.Peer()
+	}
+	return transport.Peer{}
+}
+
+func unlessMember(chain []*x509.Certificate) []*x509.Certificate {
+	if len(chain) == 0 || trust.IsMember(chain) {
+		return nil
+	}
+	return chain
+}
+
+// Trusts reports whether the peer of t is still trusted: it is false only if the peer has presented a certificate whose
+// authority is no longer in the truststore. The certificate of a forwarded client is not checked, because the proxy or
+// member has verified it.
+func (ls *Listeners) Trusts(t front.Client) bool {
+	authorities := ls.Stores.Authorities.Load()
+	if !ls.verifiesClients || authorities == nil {
+		return true
+	}
+	chain := unlessMember(peerOf(t).TLSChain)
+	return chain == nil || authorities.Trusts(chain)
+}
+
+// VerifiesClients reports whether any socket asks for client certificates. ls may be nil.
+func (ls *Listeners) VerifiesClients() bool { return ls != nil && ls.verifiesClients }
+
+// AbortUntrusted resets the TLS connections of l for which [Listeners.Trusts] is false. It must be called on l, and
+// works in batches.
+func (ls *Listeners) AbortUntrusted(l *engine.Loop) {
+	l.WalkConns(func(c *engine.Conn, _ engine.Handler) {
+		if t := c.TLS(); t != nil && c.Accepted() && !c.Closing() && !ls.Trusts(t) {
+			c.Abort()
+		}
+	}, func() {})
+}
+
+// awaitsCertificate returns a function that reports whether a TLS handshake should be deferred, because a starting
+// member may still fetch the certificate from another member. It returns nil without ACME. host is used if the
+// ClientHello has no SNI. Deferred handshakes wait on the loop, so they occupy none of the slots for running
+// handshakes.
+func awaitsCertificate(stores *trust.Stores, host string) func(received []byte) bool {
+	if stores.ACME == nil {
+		return nil
+	}
+	return func(received []byte) bool {
+		if !stores.IsFetching() {
+			return false
+		}
+		hello, isPartial := peekHello(received)
+		if hello == nil {
+			return isPartial
+		}
+		return !slices.Contains(hello.SupportedProtos, acme.Protocol) && stores.Keys.Fault(cmp.Or(hello.ServerName, host)) != nil
+	}
+}
+
+// peekHello parses the ClientHello at the start of received. It returns nil if that is malformed or partial.
+func peekHello(received []byte) (hello *tls.ClientHelloInfo, isPartial bool) {
+	config := &tls.Config{GetConfigForClient: func(h *tls.ClientHelloInfo) (*tls.Config, error) {
+		hello = h
+		return nil, errors.ErrUnsupported // ends the handshake before it computes anything
+	}}
+	err := tls.Server(replayConn{received: bytes.NewReader(received)}, config).Handshake()
+	return hello, errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF)
+}
+
+// A replayConn reads bytes that have already been received, and discards writes. Its other methods must not be called.
+type replayConn struct {
+	net.Conn
+	received io.Reader
+}
+
+// Read implements [net.Conn].
+func (c replayConn) Read(p []byte) (int, error) { return c.received.Read(p) }
+
+// Write implements [net.Conn].
+func (replayConn) Write(p []byte) (int, error) { return len(p), nil }

@@ -1,0 +1,5 @@
+// Package reload decides what a new configuration means for each open session, after a reload or an upgrade. A session
+// moves to the route that replaces its own, or is closed if the new rules reject its client.
+//
+// migration.go moves sessions in a reload, and restored.go in an upgrade. Both decide by check.go and rules.go.
+package reload

@@ -1,0 +1,45 @@
+package trust
+
+import (
+	"context"
+	"time"
+
+	"github.com/kzfast/kzfast/internal/admin/api"
+	"github.com/kzfast/kzfast/internal/certs"
+	"github.com/kzfast/kzfast/internal/gateway/operators/report"
+)
+
+// stores returns the stores that are open.
+func (st *Stores) stores() (list []*certs.Store) {
+	for _, s := range []*certs.Store{st.Keys, st.Authorities.Load()} {
+		if s != nil {
+			list = append(list, s)
+		}
+	}
+	return list
+}
+
+// Troubles returns an alarm for each missing certificate, and each file that changed and can no longer be used.
+func (st *Stores) Troubles(time.Time) []api.Trouble {
+	list := st.missing()
+	for _, s := range st.stores() {
+		for _, reason := range s.Refused() {
+			list = append(list, api.Trouble{Alarm: api.Alarm{
+				Name: "certificate_refused", Severity: api.Warning, About: reason, Text: "a changed file was rejected, and its previous contents stay in use: " + reason,
+				Remedy: "fix the file; it is reloaded automatically, but a restart would fail until then",
+			}})
+		}
+	}
+	return list
+}
+
+// Check reports missing certificates, and the unusable parts of certificate files.
+func (st *Stores) Check(context.Context) []api.Finding {
+	list := st.checkObtained()
+	for _, s := range st.stores() {
+		for _, reason := range s.Unused() {
+			list = append(list, report.Finding(api.Warning, "replace that part, or remove it", "not used: %s", reason))
+		}
+	}
+	return list
+}

@@ -1,0 +1,137 @@
+package emulation
+
+import (
+	"errors"
+	"syscall"
+	"time"
+
+	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/wsproto"
+	"github.com/kzfast/kzfast/wsproto/sse"
+)
+
+// closingPoll is how often a closing stream checks whether the client's host has acknowledged all data.
+const closingPoll = 500 * time.Millisecond
+
+// CloseWrite implements [session.Channel]. The protocol has no closing handshake, so the TCP acknowledgement of all
+// events takes its place. The send timeout bounds the wait for that acknowledgement.
+func (s *EventStream) CloseWrite(code wsproto.Code, _ string) bool {
+	switch {
+	case s.State != session.StateOpen:
+		return false
+	case s.t == nil || s.recv.Pair() == nil || s.Out.IsEmpty() || !s.t.Sending():
+		s.Close(code, "")
+	default:
+		s.Ends(session.ByServer)
+		s.State, s.closeCode, s.lagged = session.StateClosing, code, false
+		s.t.SetTimeout(session.Tick)
+	}
+	return true
+}
+
+func (s *EventStream) checkClosing() {
+	s.lagged = s.t.Sending()
+	if !s.lagged {
+		s.Close(s.closeCode, "")
+		return
+	}
+	s.t.SetTimeout(closingPoll)
+	if pair := s.recv.Pair(); pair != nil && pair.IsAwaited(s) {
+		pair.StillClosing(s)
+	}
+}
+
+// Close implements [session.Channel]. The response ends with a retry field, which tells the client when to reconnect.
+func (s *EventStream) Close(code wsproto.Code, _ string) { s.end(code, wsproto.CodeNormal) }
+
+// Evict implements [session.Session]. If events may not have arrived, the service gets the code 1001, since 1000 could
+// be taken as confirming them.
+func (s *EventStream) Evict() {
+	serviceCode := wsproto.CodeNormal
+	if s.t != nil && !s.Out.IsEmpty() && s.t.Sending() {
+		serviceCode = wsproto.CodeGoingAway
+	}
+	s.end(wsproto.CodeServiceRestart, serviceCode)
+}
+
+// end ends the response. code determines the client's reconnection delay, and the service gets serviceCode.
+func (s *EventStream) end(code, serviceCode wsproto.Code) {
+	if s.State == session.StateEnded {
+		return
+	}
+	s.Ends(session.ByServer)
+	s.State = session.StateEnded
+	if len(s.queued()) > 0 {
+		s.MarkIncomplete()
+	}
+	if t := s.t; t != nil {
+		s.w.Out = sse.AppendRetry(s.w.Out[:0], retryAfter(code))
+		t.Write(s.w.Out)
+		if s.detach(); s.Out.IsEmpty() { // the client has nothing to acknowledge, so no shutdown waits for it
+			t.CloseFast()
+		}
+	}
+	s.w.Loop.Post(func() { s.remove(wsproto.CodeNormal, serviceCode) })
+}
+
+// Abort implements [session.Channel]. As with a real connection, the service is notified asynchronously.
+func (s *EventStream) Abort() {
+	if s.State == session.StateEnded {
+		return
+	}
+	s.Ends(session.ByServer)
+	s.State = session.StateEnded
+	s.disarm()
+	if t := s.t; t != nil {
+		s.t = nil
+		t.SetHandler(session.Ignore{})
+		t.Abort()
+	}
+	s.w.Loop.Post(func() { s.remove(wsproto.CodeAbnormal, wsproto.CodeAbnormal) })
+}
+
+// EOF implements [session.Handler]. The client has disconnected, and may reconnect.
+func (s *EventStream) EOF() {
+	hasFailed := s.State == session.StateClosing && s.t.Sending()
+	s.detach()
+	s.onResponseLost(hasFailed)
+}
+
+// Closed implements [session.Handler]. Over HTTP/2 a client leaves by resetting its stream, so not every error is a failure.
+func (s *EventStream) Closed(err error) {
+	s.lose()
+	_, isSocketError := errors.AsType[syscall.Errno](err)
+	s.onResponseLost(isSocketError || s.wasOver || s.State == session.StateClosing && s.lagged)
+}
+
+// onResponseLost waits for the client to reconnect, or ends the stream if the client will not.
+func (s *EventStream) onResponseLost(hasFailed bool) {
+	if s.source || s.State == session.StateClosing {
+		s.clientLeft(hasFailed)
+		return
+	}
+	s.await(&s.w.waiting.lost, s, detachTimeout)
+}
+
+// clientLeft ends the stream after its client has disconnected. A client has no other way to close a stream, so the
+// service sees a normal close unless a failure may have lost events.
+func (s *EventStream) clientLeft(hasFailed bool) {
+	s.Ends(session.ByClient)
+	code := wsproto.CodeNormal
+	if hasFailed && !s.Out.IsEmpty() {
+		code = wsproto.CodeAbnormal
+	}
+	s.remove(wsproto.CodeAbnormal, code)
+}
+
+// remove deletes the stream from the table. code goes into the statistics, and the service gets serviceCode.
+func (s *EventStream) remove(code, serviceCode wsproto.Code) {
+	if s.w.streams[s.ID] != s {
+		return
+	}
+	delete(s.w.streams, s.ID)
+	s.release()
+	s.w.Over(s, code)
+	s.w.Remove(s)
+	s.recv.Closed(s, serviceCode, nil)
+}

@@ -1,0 +1,134 @@
+package emulation
+
+import (
+	"net/netip"
+	"time"
+
+	"github.com/kzfast/kzfast/internal/httpproto/http1"
+	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/snapshot/columns"
+	"github.com/kzfast/kzfast/wsproto/wse"
+)
+
+func init() { columns.Register("wse", new(EmulatedSnapshot)) }
+
+// An EmulatedSnapshot is the snapshot of a [WebSocket] for a binary upgrade, including its pending requests.
+type EmulatedSnapshot struct {
+	Outlet   KeptOutlet
+	ID       wse.ID
+	Remote   netip.AddrPort
+	Encoding uint8
+	Up, Down int64         // the next sequence numbers
+	Period   time.Duration // the heartbeat interval
+	Pinged   time.Duration // the time since the ping timer last restarted
+	Partial  any           // an incomplete message for the client
+
+	Sequenced, Ping, PongOwed, Paused, PeerClosed, Served, Promised, TakesLast bool
+
+	Poll     *PollSnapshot
+	Upload   *UploadSnapshot
+	Receiver any
+}
+
+// A PollSnapshot is the snapshot of a waiting long-poll.
+type PollSnapshot struct {
+	Request      session.RequestSnapshot
+	NoSniff      bool
+	ContentType  []byte
+	CacheControl []byte
+}
+
+// A UploadSnapshot is the snapshot of an upstream request whose body has not arrived completely.
+type UploadSnapshot struct {
+	Request session.RequestSnapshot
+	Decoder wse.KeptDecoder
+	Body    http1.KeptBody
+	Layers  uint8
+}
+
+// Snapshot implements [session.Session].
+func (s *WebSocket) Snapshot(p session.Passage) (any, bool) {
+	k := &EmulatedSnapshot{
+		ID: s.ID, Remote: s.remote, Encoding: uint8(s.enc), Up: s.upSeq.Keep(), Down: s.downSeq.Keep(),
+		Period: session.DurationOf(s.period), Pinged: s.since(s.pingTick), Partial: s.out.Keep(),
+		Sequenced: s.is(modeSequenced), Ping: s.is(modePing), PongOwed: s.is(modePinged), Paused: s.is(modePaused),
+		PeerClosed: s.is(modePeerClosed), Served: s.is(modeServed), Promised: s.is(modeIdleTimeout), TakesLast: s.is(modeTakesLast),
+	}
+	var ok bool
+	if k.Receiver, ok = s.recv.Snapshot(p); !ok {
+		return nil, false
+	}
+	if q := s.poll; q != nil {
+		k.Poll = &PollSnapshot{NoSniff: q.head.noSniff, ContentType: q.head.contentType, CacheControl: q.head.cacheControl}
+		if k.Poll.Request, ok = q.req.Snapshot(p); !ok {
+			return nil, false
+		}
+	}
+	if u := s.up; u != nil {
+		k.Upload = &UploadSnapshot{Decoder: u.dec.Keep(), Body: u.body.Keep(), Layers: uint8(u.opts.Layers)}
+		if k.Upload.Request, ok = u.req.Snapshot(p); !ok {
+			return nil, false
+		}
+	}
+	k.Outlet, ok = s.output.keep(&s.Out, p)
+	return k, ok
+}
+
+// Busy reports whether a message may be incomplete in either direction; see [session.Snapshot].Busy.
+func (k *EmulatedSnapshot) Busy() bool { return k.Partial != nil || k.Upload != nil }
+
+// Restore recreates the session on the route r. It calls restoreRequests to restore the session's [Poll] and [Upload]
+// before the service resumes.
+func (k *EmulatedSnapshot) Restore(w *Table, about *session.Snapshot, r *session.Route, p session.Passage, restoreRequests func(*WebSocket)) {
+	s := &WebSocket{
+		core:   w.newCore(k.ID, k.Remote, boundOf(r)),
+		period: session.TicksOf(k.Period), pingTick: w.Ticks() - session.TicksOf(k.Pinged), enc: wse.Encoding(k.Encoding),
+	}
+	s.upSeq.Continue(k.Up)
+	s.downSeq.Continue(k.Down)
+	s.out.Continue(k.Partial)
+	for _, m := range []struct {
+		mode mode
+		on   bool
+	}{
+		{modeSequenced, k.Sequenced}, {modePing, k.Ping}, {modePinged, k.PongOwed}, {modePaused, k.Paused},
+		{modePeerClosed, k.PeerClosed}, {modeServed, k.Served}, {modeIdleTimeout, k.Promised}, {modeTakesLast, k.TakesLast},
+	} {
+		s.set(m.mode, m.on)
+	}
+	w.sockets[s.ID] = s
+	w.stray(&s.ID)
+	w.Continue(s, about, r)
+	s.counters = s.Tally
+	k.Outlet.goOn(&s.output, s, s, r, p)
+	if k.PongOwed && s.t != nil {
+		s.reading.Check(w.Worker, s.t) // sets the baseline for the next check
+	}
+	if s.State == session.StateClosing && s.t == nil && !k.PeerClosed {
+		s.clock = new(session.CloseClock)
+	}
+	restoreRequests(s)
+	s.recv = r.Resume(s, k.Receiver, p)
+}
+
+// Restore is like Begin, for a poll restored from a snapshot.
+func (p *Poll) Restore(s *WebSocket, req Pending, k *PollSnapshot) {
+	*p = Poll{s, req, newPollHead(k.NoSniff, k.ContentType, k.CacheControl)}
+	s.poll, s.previous[0] = p, req.Conn()
+	s.disarm()
+	s.arm()
+}
+
+// Restore is like Begin, for an upload restored from a snapshot.
+func (u *Upload) Restore(s *WebSocket, req Pending, k *UploadSnapshot) {
+	*u = Upload{s: s, w: s.w, req: req, dec: k.Decoder.Decoder(), opts: uploadOptions(s, wse.Layers(k.Layers)), body: k.Body.Body()}
+	s.up = u
+	switch {
+	case s.is(modePaused):
+	case len(k.Request.Held) > 0:
+		u.throttled = true
+		req.Conn().SetTimeout(session.Tick)
+	default:
+		req.Conn().SetTimeout(s.w.BodyTimeout)
+	}
+}
