@@ -9,7 +9,7 @@ import (
 	"math/rand/v2"
 	"time"
 
-	"github.com/kzfast/kzfast/internal/util/backoff"
+	"github.com/kzfast/kzfast/internal/util/tasks"
 )
 
 // The backoff between two resume attempts, for WebSockets and streams.
@@ -25,7 +25,7 @@ var errNotResumable = errors.New("the member does not know resumable sessions")
 // waiting does not lose the session.
 func resumeDelay(failures int, retryAfter, left time.Duration) time.Duration {
 	retryAfter = max(min(retryAfter, left/4), 0)
-	return retryAfter + rand.N(max(retryAfter, backoff.Backoff(minResumeDelay, maxResumeDelay, failures)))
+	return retryAfter + rand.N(max(retryAfter, tasks.Backoff(minResumeDelay, maxResumeDelay, failures)))
 }
 
 // forResume returns a dialer for resuming a session. It is separate from d, which may be dialing concurrently for a

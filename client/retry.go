@@ -7,7 +7,7 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/kzfast/kzfast/internal/util/backoff"
+	"github.com/kzfast/kzfast/internal/util/tasks"
 	"github.com/kzfast/kzfast/wsproto"
 )
 
@@ -46,7 +46,7 @@ const maxBrief = 5
 
 // next is the wait after err: what the server asked for, and jitter on top.
 func (b *retrier) next(err error) time.Duration {
-	bound := backoff.Backoff(b.Base, b.Cap, b.n)
+	bound := tasks.Backoff(b.Base, b.Cap, b.n)
 	if b.n == 0 && closeCode(err) == wsproto.CodeAbnormal {
 		bound = b.Loss
 	}

@@ -3,7 +3,7 @@ package cluster
 import (
 	"sync"
 
-	"github.com/kzfast/kzfast/internal/util/coalesce"
+	"github.com/kzfast/kzfast/internal/util/tasks"
 )
 
 // A delivery hands events to the owner's function in order, on one goroutine.
@@ -34,7 +34,7 @@ func (d *delivery) push(e Event) {
 	d.mu.Lock()
 	d.add(e)
 	d.mu.Unlock()
-	coalesce.Signal(d.signal)
+	tasks.Signal(d.signal)
 }
 
 func (d *delivery) add(e Event) {

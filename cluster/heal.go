@@ -11,8 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/kzfast/kzfast/internal/util/backoff"
-	"github.com/kzfast/kzfast/internal/util/coalesce"
+	"github.com/kzfast/kzfast/internal/util/tasks"
 	"github.com/kzfast/kzfast/internal/util/throttle"
 )
 
@@ -113,7 +112,7 @@ func newHealer(seeds []seed) *healer {
 
 // run looks until the healer is cancelled. Joins under way end with the transport.
 func (h *healer) run() {
-	tick := coalesce.AfterAligned(healTick)
+	tick := tasks.AfterAligned(healTick)
 	for {
 		now := time.Now()
 		h.look(now)
@@ -122,7 +121,7 @@ func (h *healer) run() {
 		case <-h.ctx.Done():
 			return
 		case <-tick:
-			tick = coalesce.AfterAligned(healTick)
+			tick = tasks.AfterAligned(healTick)
 		case <-h.wake:
 		}
 	}
@@ -130,7 +129,7 @@ func (h *healer) run() {
 
 func jitter(d time.Duration) time.Duration { return d*4/5 + rand.N(d*2/5) }
 
-func (h *healer) nudge() { coalesce.Signal(h.wake) }
+func (h *healer) nudge() { tasks.Signal(h.wake) }
 
 // look resolves the seeds anew. Names are asked for on goroutines of their own,
 // so a slow DNS delays nothing else.
@@ -248,7 +247,7 @@ func (h *healer) hear(a netip.AddrPort) {
 		c = h.candidate(a)
 		c.heard = true
 	}
-	if now.Sub(c.tried) >= backoff.Backoff(beaconGap, beaconSlow, c.fails) {
+	if now.Sub(c.tried) >= tasks.Backoff(beaconGap, beaconSlow, c.fails) {
 		c.due = now
 		if c.heard {
 			c.seen = now

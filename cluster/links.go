@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/internal/snapshot/formats"
-	"github.com/kzfast/kzfast/internal/util/backoff"
+	"github.com/kzfast/kzfast/internal/util/tasks"
 )
 
 const (
@@ -115,7 +115,7 @@ func (l *links) keep(k *link) {
 		if time.Since(begun) > 2*redialSlow {
 			retries = 0
 		}
-		wait := backoff.Backoff(redialFirst, redialSlow, retries)
+		wait := tasks.Backoff(redialFirst, redialSlow, retries)
 		select {
 		case <-k.done:
 			return

@@ -9,7 +9,7 @@ import (
 
 	"github.com/hashicorp/memberlist"
 
-	"github.com/kzfast/kzfast/internal/util/coalesce"
+	"github.com/kzfast/kzfast/internal/util/tasks"
 )
 
 const (
@@ -23,7 +23,7 @@ var errFull = errors.New("too many messages wait")
 
 // loop is the one goroutine that changes membership.
 func (c *Cluster) loop() {
-	tick := coalesce.AfterAligned(loopTick)
+	tick := tasks.AfterAligned(loopTick)
 	expired := time.Now()
 	for {
 		select {
@@ -34,7 +34,7 @@ func (c *Cluster) loop() {
 				j.run()
 			}
 		case now := <-tick:
-			tick = coalesce.AfterAligned(loopTick)
+			tick = tasks.AfterAligned(loopTick)
 			c.reg.tick(time.Now()) // now is when the timer was due
 			c.pub.kick()
 			c.ask(c.reg.wants(now))
@@ -156,7 +156,7 @@ func (c *Cluster) outrank(other uint64, seen stamp) {
 // changed brings our record to the others.
 func (c *Cluster) changed() {
 	c.box.put(c.pub.kick)
-	coalesce.Signal(c.remeta)
+	tasks.Signal(c.remeta)
 }
 
 // updateMeta lets gossip carry our newest metadata. The call into memberlist

@@ -3,7 +3,7 @@ package cluster
 import (
 	"sync"
 
-	"github.com/kzfast/kzfast/internal/util/coalesce"
+	"github.com/kzfast/kzfast/internal/util/tasks"
 )
 
 const (
@@ -47,7 +47,7 @@ func (b *mailbox) add(j job) bool {
 	}
 	b.jobs = append(b.jobs, j)
 	b.mu.Unlock()
-	coalesce.Signal(b.signal)
+	tasks.Signal(b.signal)
 	return true
 }
 

@@ -4,7 +4,7 @@ import (
 	"net/netip"
 	"time"
 
-	"github.com/kzfast/kzfast/internal/util/backoff"
+	"github.com/kzfast/kzfast/internal/util/tasks"
 )
 
 // memberlist orders the claims about a name by an incarnation that begins anew
@@ -56,7 +56,7 @@ func (r *registry) revisits(now time.Time, room int) (due []netip.AddrPort) {
 		if now.Before(s.revisitAt) || len(due) >= room {
 			continue
 		}
-		s.revisitAt = now.Add(jitter(backoff.Backoff(revisitFirst, revisitSlow, s.revisited)))
+		s.revisitAt = now.Add(jitter(tasks.Backoff(revisitFirst, revisitSlow, s.revisited)))
 		s.revisited++
 		due = append(due, s.member.Addr)
 	}

@@ -15,7 +15,6 @@ import (
 	"strings"
 
 	"github.com/kzfast/kzfast/internal/util/fileutil"
-	"github.com/kzfast/kzfast/internal/util/outfile"
 )
 
 // A ByteKey is a secret with the id it is known by on the wire: two hex digits.
@@ -183,7 +182,7 @@ func NewKeyFile() []byte {
 // read, and gives the element of <cluster> that names it. A file that exists
 // is left alone.
 func MakeKeyFile(path string) (element string, err error) {
-	err = outfile.WriteOutput(path, NewKeyFile(), 0o600, false)
+	err = fileutil.WriteOutput(path, NewKeyFile(), 0o600, false)
 	if errors.Is(err, fs.ErrExist) {
 		return "", fmt.Errorf("%w: replacing it would disconnect the members that use it; choose another name", err)
 	}

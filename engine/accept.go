@@ -11,7 +11,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/kzfast/kzfast/internal/util/backoff"
+	"github.com/kzfast/kzfast/internal/util/tasks"
 )
 
 const (
@@ -130,7 +130,7 @@ func (a *acceptor) starve(errno syscall.Errno) {
 			return
 		}
 	}
-	delay := backoff.Backoff(backoffMin, backoffMax, a.failures)
+	delay := tasks.Backoff(backoffMin, backoffMax, a.failures)
 	a.failures++
 	a.suspend(max(uint32(delay/tick), 1))
 }

@@ -13,7 +13,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/kzfast/kzfast/internal/util/overload"
+	"github.com/kzfast/kzfast/internal/pacing"
 	"github.com/kzfast/kzfast/internal/util/runclock"
 )
 
@@ -77,7 +77,7 @@ func NewHandshaker(config *tls.Config, o HandshakeOptions) *Handshaker {
 	setDefault(&o.Timeout, 5*time.Second)
 	h := &Handshaker{config: config, opts: o, slots: &slots{free: o.Max}}
 	if o.Client { // admitted clients wait for these handshakes, and their departure is noticed
-		h.slots.lanes[laneFull] = overload.NewPatientQueue[job]()
+		h.slots.lanes[laneFull] = pacing.NewPatientQueue[job]()
 	}
 	h.server = config.Clone()
 	h.server.KeyLogWriter, h.server.GetConfigForClient = nil, h.forClient

@@ -11,8 +11,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/kzfast/kzfast/internal/pacing"
 	"github.com/kzfast/kzfast/internal/util/memory"
-	"github.com/kzfast/kzfast/internal/util/overload"
 	"github.com/kzfast/kzfast/internal/util/runclock"
 )
 
@@ -39,7 +39,7 @@ type handshake struct {
 	opened time.Time // by package runclock, as is queued
 
 	queued time.Time // zero while it awaits the ClientHello
-	entry  *overload.WaitEntry[job]
+	entry  *pacing.WaitEntry[job]
 	lane   lane
 	ended  bool // without having run
 

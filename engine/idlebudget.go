@@ -9,7 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/kzfast/kzfast/internal/util/idle"
+	"github.com/kzfast/kzfast/internal/transport"
 )
 
 const (
@@ -27,7 +27,7 @@ const (
 
 // idleConns accounts for the outgoing conns that are kept for reuse.
 type idleConns struct {
-	budget *idle.IdleBudget
+	budget *transport.IdleBudget
 	ports  int // ephemeral ports at the start
 
 	seed     maphash.Seed
@@ -36,12 +36,12 @@ type idleConns struct {
 
 func (e *Engine) startIdleBudget() {
 	e.idle.ports, e.idle.seed = cmp.Or(EphemeralPorts().Size, ianaPorts), maphash.MakeSeed()
-	e.idle.budget = idle.NewIdleBudget(len(e.loop), func(loop int, task func()) bool { return e.loop[loop].Post(task) }, e.idleLimit)
+	e.idle.budget = transport.NewIdleBudget(len(e.loop), func(loop int, task func()) bool { return e.loop[loop].Post(task) }, e.idleLimit)
 }
 
 // IdleBudget returns the budget of the outgoing conns that are kept for reuse. They do not make the engine [Engine.Full],
 // and it evicts them as other conns need their room. It may also be called on a loop.
-func (e *Engine) IdleBudget() *idle.IdleBudget { return e.idle.budget }
+func (e *Engine) IdleBudget() *transport.IdleBudget { return e.idle.budget }
 
 // idleLimit returns how many conns may be idle while n are.
 func (e *Engine) idleLimit(n int) int {

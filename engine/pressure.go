@@ -9,8 +9,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/kzfast/kzfast/internal/util/coalesce"
 	"github.com/kzfast/kzfast/internal/util/memory"
+	"github.com/kzfast/kzfast/internal/util/tasks"
 )
 
 const (
@@ -92,7 +92,7 @@ func (w *memoryWatcher) start(e *Engine) {
 // wake asks for a sample. Safe for any goroutine.
 func (w *memoryWatcher) wake() {
 	w.engine.limits.resample.Store(math.MaxInt64)
-	coalesce.Signal(w.wakeup)
+	tasks.Signal(w.wakeup)
 }
 
 func (w *memoryWatcher) run() {
@@ -117,7 +117,7 @@ func (w *memoryWatcher) nextSample() <-chan time.Time {
 	if w.isTight() && !w.engine.activity.isIdle() {
 		return time.After(tightSamplePeriod)
 	}
-	return coalesce.AfterAligned(samplePeriod)
+	return tasks.AfterAligned(samplePeriod)
 }
 
 func (w *memoryWatcher) isTight() bool {

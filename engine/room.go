@@ -5,7 +5,7 @@ package engine
 import (
 	"golang.org/x/sys/unix"
 
-	"github.com/kzfast/kzfast/internal/util/coalesce"
+	"github.com/kzfast/kzfast/internal/util/tasks"
 )
 
 // Sockets is the number of connections that have a file descriptor.
@@ -81,7 +81,7 @@ func (e *Engine) checkLimits() {
 	if e.vacancies(0) > 0 && !e.starved.Load() {
 		return
 	}
-	coalesce.Signal(e.limits.reached)
+	tasks.Signal(e.limits.reached)
 }
 
 // exceeded names the limit that forbids accepting another conn, even to send it away; "" for none.

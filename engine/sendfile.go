@@ -8,7 +8,7 @@ import (
 	"io"
 	"syscall"
 
-	"github.com/kzfast/kzfast/internal/util/memfile"
+	"github.com/kzfast/kzfast/internal/util/fileutil"
 )
 
 // SendFile sends up to n bytes of the regular file fd from offset, without copying them through the process. It queues
@@ -83,7 +83,7 @@ func (c *Conn) sendFile(l *Loop, file int, offset int64, n int) (sent int, errno
 // tenth of the CPU time. Everything else is left to sendfile, as is a memory file where the loop has no ring: a seccomp filter
 // may punish vmsplice too.
 func (c *Conn) mapIntoPipe(l *Loop, file int, offset int64, n int) (filled int) {
-	if content := memfile.MemFileContent(file); l.batch.ring != nil && minSplice <= n && n <= c.spliceLimit(l) && offset+int64(n) <= int64(len(content)) {
+	if content := fileutil.MemFileContent(file); l.batch.ring != nil && minSplice <= n && n <= c.spliceLimit(l) && offset+int64(n) <= int64(len(content)) {
 		if sysHasSendRoom(int(c.fd), n) && l.splicePipe.open(l) {
 			return sysVmsplice(l.splicePipe.w, content[offset:][:n])
 		}

@@ -8,7 +8,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/kzfast/kzfast/internal/testutil/testkit"
-	"github.com/kzfast/kzfast/internal/util/memfile"
+	"github.com/kzfast/kzfast/internal/util/fileutil"
 )
 
 // serveFile sends head and a file with content to a new client, and returns that client's conn as well.
@@ -56,7 +56,7 @@ func TestSendFileFromMemory(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			content := noise(tt.size)
-			file := testkit.Must(memfile.NewMemFile(content))
+			file := testkit.Must(fileutil.NewMemFile(content))
 			t.Cleanup(func() { file.Close() })
 			e := start(t, Options{Loops: 1, KernelBuffer: 32 << 20}) // so large that SendFile leaves tt.unsent alone
 			prepare := func(c *Conn) {
@@ -77,14 +77,14 @@ func TestSendFileFromMemory(t *testing.T) {
 
 func TestSendFileOutlivesItsMemoryFile(t *testing.T) {
 	content := noise(minSplice)
-	file := testkit.Must(memfile.NewMemFile(content))
+	file := testkit.Must(fileutil.NewMemFile(content))
 	_, read := serveDescriptor(t, start(t, Options{Loops: 1}), int(file), []byte("head"), content, func(c *Conn) {
 		_ = unix.SetsockoptInt(int(c.fd), unix.SOL_SOCKET, unix.SO_SNDBUF, 4*len(content)) // one call sends it all
 	})
 	if err := file.Close(); err != nil {
 		t.Fatal(err)
 	}
-	defer testkit.Must(memfile.NewMemFile(make([]byte, len(content)))).Close()
+	defer testkit.Must(fileutil.NewMemFile(make([]byte, len(content)))).Close()
 	read()
 }
 
@@ -120,7 +120,7 @@ func TestFileMayFillTheKernelBufferButLaterWritesMayNot(t *testing.T) {
 func TestFileThatFitsLeavesTheBoundAlone(t *testing.T) {
 	const ownLimit = 999_999
 	content := noise(100_000)
-	file := testkit.Must(memfile.NewMemFile(content))
+	file := testkit.Must(fileutil.NewMemFile(content))
 	defer file.Close()
 	e := start(t, Options{Loops: 1, KernelBuffer: 1 << 20})
 	c, read := serveDescriptor(t, e, int(file), []byte("head"), content, func(c *Conn) {
@@ -137,7 +137,7 @@ func TestFileThatFitsLeavesTheBoundAlone(t *testing.T) {
 
 func TestFileThatDoesNotFitGoesOnUnderTheRaisedBound(t *testing.T) {
 	content := noise(390_001)
-	file := testkit.Must(memfile.NewMemFile(content))
+	file := testkit.Must(fileutil.NewMemFile(content))
 	defer file.Close()
 	e := start(t, Options{Loops: 1, KernelBuffer: 1 << 20})
 	_, read := serveDescriptor(t, e, int(file), []byte("head"), content, func(c *Conn) {

@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/kzfast/kzfast/internal/util/overload"
+	"github.com/kzfast/kzfast/internal/pacing"
 )
 
 // A lane is a queue of handshakes that have not started. Lanes take turns, so that a flood of full handshakes
@@ -29,18 +29,18 @@ type job interface {
 
 // slots lets a few handshakes compute at once. One that has started goes before all new ones: otherwise, when
 // thousands of clients come together, all would start and none would end in time. New ones wait in the order of an
-// [overload.WaitQueue]. Safe for any goroutine.
+// [pacing.WaitQueue]. Safe for any goroutine.
 type slots struct {
 	mu      sync.Mutex
 	free    int
 	running int             // started and not finished, with or without a slot
 	started []chan struct{} // wait in order; closed when a slot is free
-	lanes   [numLanes]overload.WaitQueue[job]
+	lanes   [numLanes]pacing.WaitQueue[job]
 	turn    lane // is served next if it is not empty
 }
 
 // submit starts j when its turn has come.
-func (s *slots) submit(j job, l lane) *overload.WaitEntry[job] {
+func (s *slots) submit(j job, l lane) *pacing.WaitEntry[job] {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	entry := s.lanes[l].Push(j)
@@ -49,7 +49,7 @@ func (s *slots) submit(j job, l lane) *overload.WaitEntry[job] {
 }
 
 // withdraw removes a job from its lane, and reports false if it has started.
-func (s *slots) withdraw(entry *overload.WaitEntry[job], l lane) bool {
+func (s *slots) withdraw(entry *pacing.WaitEntry[job], l lane) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.lanes[l].Withdraw(entry)

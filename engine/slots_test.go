@@ -9,7 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/kzfast/kzfast/internal/util/overload"
+	"github.com/kzfast/kzfast/internal/pacing"
 )
 
 // A fakeJob calls itself when it starts.
@@ -51,7 +51,7 @@ func TestCalmHandshakesKeepTheirOrder(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newSlotsRig()
 		r.add(laneFull, "1", "2", "3")
-		time.Sleep(overload.MaxQueueDelay - time.Millisecond)
+		time.Sleep(pacing.MaxQueueDelay - time.Millisecond)
 		r.want(t, "1", "2", "3")
 	})
 }
@@ -60,7 +60,7 @@ func TestNewestHandshakeStartsFirstInALongQueue(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newSlotsRig()
 		r.add(laneFull, "old")
-		time.Sleep(overload.MaxQueueDelay)
+		time.Sleep(pacing.MaxQueueDelay)
 		r.add(laneFull, "1", "2")
 		r.want(t, "2", "1", "old")
 	})
@@ -70,7 +70,7 @@ func TestClientHandshakesKeepTheirOrderUntilOneIsGivenUp(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := NewHandshaker(new(tls.Config), HandshakeOptions{Client: true, Max: 1}).slots
 		var order []int
-		var entries []*overload.WaitEntry[job]
+		var entries []*pacing.WaitEntry[job]
 		for i := range 6 {
 			entries = append(entries, s.submit(fakeJob(func() { order = append(order, i) }), laneFull))
 		}

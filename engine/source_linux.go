@@ -5,7 +5,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/kzfast/kzfast/internal/util/pseudofile"
+	"github.com/kzfast/kzfast/internal/util/fileutil"
 )
 
 // useAllPorts has connect search the ephemeral ports in one pass. Without a range of the socket's own, Linux scans all
@@ -26,7 +26,7 @@ func deferPortChoice(fd int) {
 func EphemeralPorts() PortRange {
 	r := PortRange{Setting: "net.ipv4.ip_local_port_range"}
 	var low, high int
-	text, _ := pseudofile.ReadPseudo("/proc/sys/net/ipv4/ip_local_port_range", make([]byte, 32))
+	text, _ := fileutil.ReadPseudo("/proc/sys/net/ipv4/ip_local_port_range", make([]byte, 32))
 	if _, err := fmt.Sscan(string(text), &low, &high); err != nil {
 		return r
 	}

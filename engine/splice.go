@@ -5,7 +5,7 @@ package engine
 import (
 	"fmt"
 
-	"github.com/kzfast/kzfast/internal/util/splice"
+	"github.com/kzfast/kzfast/internal/transport"
 )
 
 // A carried conn cannot leave its carrier's loop. When Move needs it elsewhere, it gets one end of a socket pair,
@@ -39,7 +39,7 @@ func (c *Conn) attachSocket(l *Loop) error {
 
 // A spliceEnd is one end of a splice between a carried conn and a socket.
 type spliceEnd struct {
-	splice.SpliceEnd
+	transport.SpliceEnd
 	c     *Conn
 	other *spliceEnd
 }
@@ -47,7 +47,7 @@ type spliceEnd struct {
 func newSplice() (a, b *spliceEnd) {
 	a, b = new(spliceEnd), new(spliceEnd)
 	a.other, b.other = b, a
-	splice.Splice(&a.SpliceEnd, &b.SpliceEnd)
+	transport.Splice(&a.SpliceEnd, &b.SpliceEnd)
 	return a, b
 }
 

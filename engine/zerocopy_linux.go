@@ -8,7 +8,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/kzfast/kzfast/internal/util/memfile"
+	"github.com/kzfast/kzfast/internal/util/fileutil"
 )
 
 const hasZeroCopy = true
@@ -21,7 +21,7 @@ func sysSendMore(fd int, p []byte) (int, syscall.Errno) {
 // sysSendFile tells the scheduler of the call only for a file on disk, so that the rest of the process goes on if a page
 // has been evicted after all. That is costly: the call lasts long enough for the runtime to hand the processor to another thread.
 func sysSendFile(socket, file int, offset int64, n int) (int, syscall.Errno) {
-	if bits.UintSize == 64 && memfile.MemFileContent(file) != nil { // elsewhere, SYS_SENDFILE takes a 32-bit offset
+	if bits.UintSize == 64 && fileutil.MemFileContent(file) != nil { // elsewhere, SYS_SENDFILE takes a 32-bit offset
 		sent, errno := result(syscall.RawSyscall6(unix.SYS_SENDFILE, uintptr(socket), uintptr(file), uintptr(unsafe.Pointer(&offset)), uintptr(n), 0, 0))
 		if errno != syscall.EINTR {
 			return sent, errno

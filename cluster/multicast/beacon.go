@@ -10,7 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/kzfast/kzfast/internal/util/coalesce"
+	"github.com/kzfast/kzfast/internal/util/tasks"
 	"github.com/kzfast/kzfast/internal/util/throttle"
 )
 
@@ -85,7 +85,7 @@ func (b *Beacon) open() (*socket, error) {
 }
 
 // Reopen has the beacon choose its interfaces and join the group again, and ask who else is there. It does not wait.
-func (b *Beacon) Reopen() { coalesce.Signal(b.reopen) }
+func (b *Beacon) Reopen() { tasks.Signal(b.reopen) }
 
 // run announces on s, which may be nil, and on the sockets that replace it.
 func (b *Beacon) run(s *socket) {
@@ -229,7 +229,7 @@ func (b *Beacon) fresh(instance, seq uint64) bool {
 func (b *Beacon) take(d *datagram) {
 	b.heard.Store(true)
 	if d.kind == query {
-		coalesce.Signal(b.asked)
+		tasks.Signal(b.asked)
 	}
 	b.o.Found(d.addr)
 }

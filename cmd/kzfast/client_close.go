@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/client"
-	"github.com/kzfast/kzfast/internal/util/coalesce"
+	"github.com/kzfast/kzfast/internal/util/tasks"
 )
 
 const (
@@ -131,6 +131,6 @@ type progressConn struct {
 
 func (c progressConn) Read(p []byte) (int, error) {
 	n, err := c.Conn.Read(p)
-	coalesce.Signal(c.progress)
+	tasks.Signal(c.progress)
 	return n, err
 }

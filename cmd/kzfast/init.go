@@ -8,7 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/kzfast/kzfast/internal/command/home"
+	"github.com/kzfast/kzfast/internal/command/setup"
 )
 
 func newInit() *cobra.Command {
@@ -34,7 +34,7 @@ Keys and passwords are generated. If any of the files already exists, nothing is
 			if err != nil {
 				return err
 			}
-			passwords, err := home.Make(args[0], program)
+			passwords, err := setup.Make(args[0], program)
 			if err != nil {
 				fmt.Fprintf(cmd.ErrOrStderr(), "kzfast: %v\n", err)
 				return errReported

@@ -11,7 +11,7 @@ import (
 
 	"github.com/kzfast/kzfast/conf"
 	"github.com/kzfast/kzfast/internal/certs"
-	"github.com/kzfast/kzfast/internal/util/outfile"
+	"github.com/kzfast/kzfast/internal/util/fileutil"
 )
 
 // makeCertificate makes a certificate for development in the current folder and
@@ -48,7 +48,7 @@ Clients must trust %s, for example:
 
 // writeNew leaves what is there alone.
 func writeNew(file string, data []byte, mode fs.FileMode) error {
-	err := outfile.WriteOutput(file, data, mode, false)
+	err := fileutil.WriteOutput(file, data, mode, false)
 	if errors.Is(err, fs.ErrExist) {
 		return fmt.Errorf("%w; remove it first, or use another directory", err)
 	}

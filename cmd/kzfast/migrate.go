@@ -14,7 +14,7 @@ import (
 
 	"github.com/kzfast/kzfast/internal/command/cli"
 	"github.com/kzfast/kzfast/internal/command/migrate"
-	"github.com/kzfast/kzfast/internal/util/outfile"
+	"github.com/kzfast/kzfast/internal/util/fileutil"
 )
 
 const aboutMigrate = `Convert KAAZING Gateway configurations for kzfast.
@@ -146,7 +146,7 @@ func writeMigrated(f *migrate.File, unnamed bool) error {
 	if err := os.MkdirAll(filepath.Dir(f.Target), 0o755); err != nil {
 		return err
 	}
-	return outfile.WriteOutput(f.Target, []byte(f.New), mode, true)
+	return fileutil.WriteOutput(f.Target, []byte(f.New), mode, true)
 }
 
 func writePage(report *migrate.Report, name string) error {
@@ -154,5 +154,5 @@ func writePage(report *migrate.Report, name string) error {
 	if err := report.WritePage(&page, version, time.Now()); err != nil {
 		return err
 	}
-	return outfile.WriteOutput(name, page.Bytes(), 0o644, true)
+	return fileutil.WriteOutput(name, page.Bytes(), 0o644, true)
 }

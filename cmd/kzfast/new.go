@@ -16,7 +16,7 @@ import (
 	"github.com/kzfast/kzfast/conf"
 	"github.com/kzfast/kzfast/internal/command/setup"
 	"github.com/kzfast/kzfast/internal/gateway/check"
-	"github.com/kzfast/kzfast/internal/util/outfile"
+	"github.com/kzfast/kzfast/internal/util/fileutil"
 )
 
 const aboutNew = `Generate a configuration from three answers: the backend, the address that clients connect
@@ -141,7 +141,7 @@ func writeDraft(cmd *cobra.Command, file string, f newFlags, defaults conf.Defau
 			fmt.Fprintf(cmd.ErrOrStderr(), "It needs a certificate beside it: kzfast certs --make %s\n", strings.Join(plan.Certified(), " "))
 		}
 		if file != "-" {
-			return outfile.WriteOutput(file, []byte(text), 0, true)
+			return fileutil.WriteOutput(file, []byte(text), 0, true)
 		}
 		_, err := io.WriteString(cmd.OutOrStdout(), text)
 		return err
@@ -196,7 +196,7 @@ func writeFiles(out io.Writer, file, text string, p *setup.Plan, force bool) err
 }
 
 func writeConfiguration(file, text string) error {
-	if err := outfile.WriteOutput(file, []byte(text), 0o644, true); err != nil {
+	if err := fileutil.WriteOutput(file, []byte(text), 0o644, true); err != nil {
 		return err
 	}
 	return shareSecret(file) // whatever root's umask is
@@ -210,7 +210,7 @@ func usualFile(firewall bool) string {
 }
 
 // isStream reports whether no other file can stand beside that one.
-func isStream(file string) bool { return file == "-" || outfile.IsOutputStream(file) }
+func isStream(file string) bool { return file == "-" || fileutil.IsOutputStream(file) }
 
 // isPEM reports whether file holds a key or a certificate, and so was meant for a flag.
 func isPEM(file string) bool {
@@ -226,7 +226,7 @@ func mayWrite(file string, force bool) error {
 	if file == "-" {
 		return nil
 	}
-	err := outfile.CheckOutput(file, force)
+	err := fileutil.CheckOutput(file, force)
 	if errors.Is(err, fs.ErrExist) {
 		return fmt.Errorf("%w; name another file, or add --force", err)
 	}

@@ -10,7 +10,7 @@ import (
 	"strings"
 
 	"github.com/kzfast/kzfast/internal/command/setup"
-	"github.com/kzfast/kzfast/internal/util/outfile"
+	"github.com/kzfast/kzfast/internal/util/fileutil"
 )
 
 // mayWriteBoth returns the error that would prevent writing the outer gateway's file, or the inner one's next to it.
@@ -24,7 +24,7 @@ func mayWriteBoth(outer string, force bool) error {
 	if err := mayWrite(outer, force); err != nil {
 		return err
 	}
-	if err := outfile.CheckOutput(filepath.Join(filepath.Dir(outer), setup.InnerFile), force); err != nil {
+	if err := fileutil.CheckOutput(filepath.Join(filepath.Dir(outer), setup.InnerFile), force); err != nil {
 		return fmt.Errorf("%w; use another directory, or add --force", err)
 	}
 	return nil
@@ -53,10 +53,10 @@ func writeTrusted(file string, text []byte, force bool) error {
 	if old, err := os.ReadFile(file); err == nil && bytes.Contains(old, text) {
 		return nil
 	}
-	if err := outfile.CheckOutput(file, force); err != nil {
+	if err := fileutil.CheckOutput(file, force); err != nil {
 		return fmt.Errorf("%w; use another directory, or add --force", err)
 	}
-	return outfile.WriteOutput(file, text, 0o644, true)
+	return fileutil.WriteOutput(file, text, 0o644, true)
 }
 
 // deploymentNotes lists the files that each side of the firewall needs, with warnings about their connection.

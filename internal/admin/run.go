@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/internal/admin/api"
-	"github.com/kzfast/kzfast/internal/util/coalesce"
+	"github.com/kzfast/kzfast/internal/util/tasks"
 )
 
 const (
@@ -18,7 +18,7 @@ const (
 // Run keeps the history, raises alarms and feeds the streams until ctx ends.
 func (s *Server) Run(ctx context.Context) {
 	defer s.end()
-	seconds := coalesce.AfterAligned(time.Second)
+	seconds := tasks.AfterAligned(time.Second)
 	var self api.Member
 	s.remember(time.Now(), &self)
 	for {
@@ -27,7 +27,7 @@ func (s *Server) Run(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		case <-seconds:
-			seconds = coalesce.AfterAligned(time.Second)
+			seconds = tasks.AfterAligned(time.Second)
 			s.remember(time.Now(), &self)
 		case <-s.happened:
 			select {

@@ -12,7 +12,7 @@ import (
 	"github.com/kzfast/kzfast/internal/admin/page"
 	"github.com/kzfast/kzfast/internal/admin/record"
 	"github.com/kzfast/kzfast/internal/snapshot/inherit"
-	"github.com/kzfast/kzfast/internal/util/coalesce"
+	"github.com/kzfast/kzfast/internal/util/tasks"
 )
 
 // A Server answers operators and their programs, at as many listeners as there are.
@@ -39,7 +39,7 @@ func New(o Options) *Server {
 		others: newOthers(&o, audit, record.NewNews(o.Journal, &o.Before.News)), history: record.NewHistory(&o.Before.History),
 		current: latest, happened: make(chan struct{}, 1),
 	}
-	o.Journal.OnEvent(func() { coalesce.Signal(s.happened) })
+	o.Journal.OnEvent(func() { tasks.Signal(s.happened) })
 	s.alarms = alarms.New(alarms.Options{
 		Cluster: o.Members.Cluster, Balancers: func() []api.BalancerURI { return o.Balancer.Balancers() }, Certificates: o.Settings.Certificates,
 		Troubles: o.Troubles.Troubles, Metrics: []metrics.Source{latest.measureGossip}, History: s.history, Journal: o.Journal,

@@ -53,7 +53,7 @@ func quoted(cell string) (words []string) {
 var gatewayFolders = []string{
 	"internal/command/run", "internal/gateway", "internal/gateway/drain",
 	"internal/gateway/backends", "internal/gateway/listeners", "internal/gateway/login", "internal/gateway/members", "internal/gateway/operators", "internal/gateway/trust", "internal/gateway/tunnels",
-	"internal/gateway/reload/catalog", "internal/gateway/reload/dryrun", "internal/gateway/reload/inplace", "internal/gateway/reload", "internal/gateway/reload/snapshot", "internal/gateway/reload/upgrade",
+	"internal/gateway/reload", "internal/gateway/reload/dryrun", "internal/gateway/reload", "internal/gateway/reload", "internal/gateway/reload/upgrade", "internal/gateway/reload/upgrade",
 }
 
 func isInGatewayFolder(name string) bool {

@@ -7,7 +7,6 @@ import (
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/session/loophttp"
 	"github.com/kzfast/kzfast/internal/transport"
-	"github.com/kzfast/kzfast/internal/util/splice"
 	"github.com/kzfast/kzfast/wsproto"
 )
 
@@ -15,7 +14,7 @@ import (
 // proxied upgrade, or another member. On top of package splice, a bridge counts traffic, can close a WebSocket with a
 // close code, and exchanges [Signals] with the client.
 type bridge struct {
-	client, server splice.SpliceEnd
+	client, server transport.SpliceEnd
 	frames         passthrough // frames tracks the WebSocket frames that go from the server to the client.
 	conn           session.Transport
 	entry          *session.Entry
@@ -35,15 +34,15 @@ const halfCloseLinger = 5 * time.Second
 // session's record, and framed says that the protocol lets a peer detect truncated data.
 func (b *bridge) join(e *session.Entry, client, server session.Transport, framed bool) {
 	b.conn, b.entry = client, e
-	b.client = splice.SpliceEnd{Framed: framed, Linger: halfCloseLinger}
-	b.server = splice.SpliceEnd{Framed: framed, Linger: halfCloseLinger}
+	b.client = transport.SpliceEnd{Framed: framed, Linger: halfCloseLinger}
+	b.server = transport.SpliceEnd{Framed: framed, Linger: halfCloseLinger}
 	if client != nil {
 		b.client.Conn = bridgedClient{transport.Filter{Transport: client}, &b.frames}
 	}
 	if server != nil {
 		b.server.Conn = server
 	}
-	splice.Splice(&b.client, &b.server)
+	transport.Splice(&b.client, &b.server)
 }
 
 func (b *bridge) fromClient(p []byte) {
@@ -207,7 +206,7 @@ func (c bridgedClient) CloseWrite() bool { return c.Transport.CloseWrite() }
 // A bridgedServer handles the events of a backend connection after an upgrade. It also records how the backend ends
 // its WebSockets, which balancers use as a health signal; see package outcomes.
 type bridgedServer struct {
-	*splice.SpliceEnd
+	*transport.SpliceEnd
 	v *requestContext
 }
 

@@ -9,8 +9,8 @@ import (
 
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/session/websocket"
+	"github.com/kzfast/kzfast/internal/transport"
 	"github.com/kzfast/kzfast/internal/util/buffers"
-	"github.com/kzfast/kzfast/internal/util/splice"
 	"github.com/kzfast/kzfast/wsproto"
 )
 
@@ -56,15 +56,15 @@ type relay struct {
 
 // A relayEnd handles the events of one of the two connections of a relay.
 type relayEnd struct {
-	r                 *relay
-	t                 session.Transport // t is nil once the connection has closed.
-	*splice.SpliceEnd                   // The embedded end of the bridge has no connection until the relay is open.
+	r                    *relay
+	t                    session.Transport // t is nil once the connection has closed.
+	*transport.SpliceEnd                   // The embedded end of the bridge has no connection until the relay is open.
 }
 
 func (w *Worker) newRelay() *relay {
 	y := &relay{w: w}
 	y.clientEnd, y.serverEnd = relayEnd{r: y, SpliceEnd: &y.client}, relayEnd{r: y, SpliceEnd: &y.server}
-	splice.Splice(&y.client, &y.server)
+	transport.Splice(&y.client, &y.server)
 	return y
 }
 

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/internal/gateway/members/returns"
-	"github.com/kzfast/kzfast/internal/gateway/reload/snapshot"
+	"github.com/kzfast/kzfast/internal/gateway/reload/upgrade"
 	wire "github.com/kzfast/kzfast/internal/gateway/reload/upgrade/gateway"
 	"github.com/kzfast/kzfast/internal/snapshot/inherit"
 )
@@ -14,8 +14,8 @@ import (
 // in place has no use for it, since it copies nothing: see [shared].
 type component struct {
 	stage    startStage
-	Snapshot func(*Gateway, *snapshot.Snapshot)
-	Restore  func(*Gateway, *snapshot.Snapshot)
+	Snapshot func(*Gateway, *upgrade.Snapshot)
+	Restore  func(*Gateway, *upgrade.Snapshot)
 	// If late is set, the snapshot is taken after the loops have stopped. Otherwise they still run, and can be asked
 	// for their counters.
 	late bool
@@ -36,103 +36,103 @@ const (
 func components() []component {
 	return []component{{
 		stage: beforeBuild, late: true,
-		Snapshot: func(g *Gateway, s *snapshot.Snapshot) { s.Journal = g.report.Journal.Keep() },
-		Restore:  func(g *Gateway, s *snapshot.Snapshot) { g.report.Journal.Continue(&s.Journal) },
+		Snapshot: func(g *Gateway, s *upgrade.Snapshot) { s.Journal = g.report.Journal.Keep() },
+		Restore:  func(g *Gateway, s *upgrade.Snapshot) { g.report.Journal.Continue(&s.Journal) },
 	}, {
 		stage: beforeBuild, late: true, Snapshot: snapshotLog, Restore: restoreLog,
 	}, {
 		stage:    beforeBuild,
-		Snapshot: func(g *Gateway, s *snapshot.Snapshot) { s.Secret = g.secret },
-		Restore:  func(g *Gateway, s *snapshot.Snapshot) { g.secret = s.Secret },
+		Snapshot: func(g *Gateway, s *upgrade.Snapshot) { s.Secret = g.secret },
+		Restore:  func(g *Gateway, s *upgrade.Snapshot) { g.secret = s.Secret },
 	}, {
 		stage:    beforeBuild,
-		Snapshot: func(g *Gateway, s *snapshot.Snapshot) { s.Members.Names = g.names.Snapshot() },
-		Restore:  func(g *Gateway, s *snapshot.Snapshot) { g.names.Restore(s.Members.Names) },
+		Snapshot: func(g *Gateway, s *upgrade.Snapshot) { s.Members.Names = g.names.Snapshot() },
+		Restore:  func(g *Gateway, s *upgrade.Snapshot) { g.names.Restore(s.Members.Names) },
 	}, {
 		stage:    beforeClients,
-		Snapshot: func(g *Gateway, s *snapshot.Snapshot) { s.Began, s.Reloads = g.process.Began, g.process.Reloads+1 },
-		Restore:  func(g *Gateway, s *snapshot.Snapshot) { g.process.Began, g.process.Reloads = s.Began, s.Reloads },
+		Snapshot: func(g *Gateway, s *upgrade.Snapshot) { s.Began, s.Reloads = g.process.Began, g.process.Reloads+1 },
+		Restore:  func(g *Gateway, s *upgrade.Snapshot) { g.process.Began, g.process.Reloads = s.Began, s.Reloads },
 	}, {
 		stage: beforeClients,
-		Snapshot: func(g *Gateway, s *snapshot.Snapshot) {
+		Snapshot: func(g *Gateway, s *upgrade.Snapshot) {
 			s.Doors = append(g.management.SaveListeners(), accessPipes(g)...)
 		},
-		Restore: func(g *Gateway, s *snapshot.Snapshot) { g.management.InheritListeners(s.Doors) },
+		Restore: func(g *Gateway, s *upgrade.Snapshot) { g.management.InheritListeners(s.Doors) },
 	}, {
 		stage:    beforeClients,
-		Snapshot: func(g *Gateway, s *snapshot.Snapshot) { s.Monitoring.Operators = g.management.API.Keep() },
-		Restore:  func(g *Gateway, s *snapshot.Snapshot) { g.management.Snapshot = s.Monitoring.Operators },
+		Snapshot: func(g *Gateway, s *upgrade.Snapshot) { s.Monitoring.Operators = g.management.API.Keep() },
+		Restore:  func(g *Gateway, s *upgrade.Snapshot) { g.management.Snapshot = s.Monitoring.Operators },
 	}, {
 		stage: beforeClients,
-		Snapshot: func(g *Gateway, s *snapshot.Snapshot) {
+		Snapshot: func(g *Gateway, s *upgrade.Snapshot) {
 			s.Monitoring.Counts.Handshakes = g.clientLimits.Snapshot(time.Now())
 		},
-		Restore: func(g *Gateway, s *snapshot.Snapshot) {
+		Restore: func(g *Gateway, s *upgrade.Snapshot) {
 			g.clientLimits.Restore(s.Monitoring.Counts.Handshakes, time.Now())
 		},
 	}, {
 		stage:    beforeClients,
-		Snapshot: func(g *Gateway, s *snapshot.Snapshot) { s.Monitoring.Counts.Failures = g.logins.Snapshot() },
-		Restore:  func(g *Gateway, s *snapshot.Snapshot) { g.logins.Restore(s.Monitoring.Counts.Failures) },
+		Snapshot: func(g *Gateway, s *upgrade.Snapshot) { s.Monitoring.Counts.Failures = g.logins.Snapshot() },
+		Restore:  func(g *Gateway, s *upgrade.Snapshot) { g.logins.Restore(s.Monitoring.Counts.Failures) },
 	}, {
 		stage: beforeClients,
-		Snapshot: func(g *Gateway, s *snapshot.Snapshot) {
+		Snapshot: func(g *Gateway, s *upgrade.Snapshot) {
 			s.Monitoring.Counts.Refusals = g.refusals.Snapshot(g.services.catalog.Routes())
 		},
-		Restore: func(g *Gateway, s *snapshot.Snapshot) {
+		Restore: func(g *Gateway, s *upgrade.Snapshot) {
 			g.refusals.Restore(s.Monitoring.Counts.Refusals, g.services.catalog.ReplacementRoutes(s.Routes))
 		},
 	}, {
 		stage:    beforeClients,
-		Snapshot: func(g *Gateway, s *snapshot.Snapshot) { s.Monitoring.Closed = g.traffic.SnapshotClosed() },
-		Restore:  func(g *Gateway, s *snapshot.Snapshot) { g.traffic.RestoreClosed(s.Monitoring.Closed) },
+		Snapshot: func(g *Gateway, s *upgrade.Snapshot) { s.Monitoring.Closed = g.traffic.SnapshotClosed() },
+		Restore:  func(g *Gateway, s *upgrade.Snapshot) { g.traffic.RestoreClosed(s.Monitoring.Closed) },
 	}, {
 		stage: beforeClients,
-		Snapshot: func(g *Gateway, s *snapshot.Snapshot) {
+		Snapshot: func(g *Gateway, s *upgrade.Snapshot) {
 			s.Monitoring.Counts.Returns = returns.Snapshot(g.services.catalog.Routes())
 		},
-		Restore: func(g *Gateway, s *snapshot.Snapshot) {
+		Restore: func(g *Gateway, s *upgrade.Snapshot) {
 			returns.Restore(s.Monitoring.Counts.Returns, g.services.catalog.ReplacementRoutes(s.Routes))
 		},
 	}, {
 		stage:    beforeClients,
-		Snapshot: func(g *Gateway, s *snapshot.Snapshot) { s.Monitoring.Counts.SentOn = g.balancers.Snapshot() },
-		Restore:  func(g *Gateway, s *snapshot.Snapshot) { g.balancers.Restore(s.Monitoring.Counts.SentOn) },
+		Snapshot: func(g *Gateway, s *upgrade.Snapshot) { s.Monitoring.Counts.SentOn = g.balancers.Snapshot() },
+		Restore:  func(g *Gateway, s *upgrade.Snapshot) { g.balancers.Restore(s.Monitoring.Counts.SentOn) },
 	}, {
 		stage:    beforeClients,
-		Snapshot: func(g *Gateway, s *snapshot.Snapshot) { s.Monitoring.Counts.Sent = g.members.Table.KeepSent() },
-		Restore:  func(g *Gateway, s *snapshot.Snapshot) { g.members.Table.ResumeSent(s.Monitoring.Counts.Sent) },
+		Snapshot: func(g *Gateway, s *upgrade.Snapshot) { s.Monitoring.Counts.Sent = g.members.Table.KeepSent() },
+		Restore:  func(g *Gateway, s *upgrade.Snapshot) { g.members.Table.ResumeSent(s.Monitoring.Counts.Sent) },
 	}, {
 		stage:    beforeClients,
-		Snapshot: func(g *Gateway, s *snapshot.Snapshot) { s.Steering.Halted = g.services.snapshotHalted() },
-		Restore:  func(g *Gateway, s *snapshot.Snapshot) { g.services.restoreHalted(s.Steering.Halted) },
+		Snapshot: func(g *Gateway, s *upgrade.Snapshot) { s.Steering.Halted = g.services.snapshotHalted() },
+		Restore:  func(g *Gateway, s *upgrade.Snapshot) { g.services.restoreHalted(s.Steering.Halted) },
 	}, {
 		stage:    beforeClients,
-		Snapshot: func(g *Gateway, s *snapshot.Snapshot) { s.Steering.Down = g.services.snapshotHealth() },
-		Restore:  func(g *Gateway, s *snapshot.Snapshot) { g.services.restoreHealth(s.Steering.Down) },
+		Snapshot: func(g *Gateway, s *upgrade.Snapshot) { s.Steering.Down = g.services.snapshotHealth() },
+		Restore:  func(g *Gateway, s *upgrade.Snapshot) { g.services.restoreHealth(s.Steering.Down) },
 	}, {
 		stage: beforeClients,
-		Snapshot: func(g *Gateway, s *snapshot.Snapshot) {
+		Snapshot: func(g *Gateway, s *upgrade.Snapshot) {
 			s.Steering.Orders, s.Steering.BackEnds = g.backendDrains.Snapshot()
 		},
-		Restore: func(g *Gateway, s *snapshot.Snapshot) {
+		Restore: func(g *Gateway, s *upgrade.Snapshot) {
 			g.backendDrains.Restore(s.Steering.Orders, s.Steering.BackEnds)
 		},
 	}, {
 		stage: beforeClients, Snapshot: snapshotAdvert, Restore: restoreAdvert,
 	}, {
 		stage:    afterJoin,
-		Snapshot: func(g *Gateway, s *snapshot.Snapshot) { g.members.Snapshot(&s.Members) },
-		Restore:  func(g *Gateway, s *snapshot.Snapshot) { g.members.Restore(&s.Members) },
+		Snapshot: func(g *Gateway, s *upgrade.Snapshot) { g.members.Snapshot(&s.Members) },
+		Restore:  func(g *Gateway, s *upgrade.Snapshot) { g.members.Restore(&s.Members) },
 	}, {
 		stage:    afterClients,
-		Snapshot: func(g *Gateway, s *snapshot.Snapshot) { s.Steering.Drain = g.drain.Snapshot() },
-		Restore:  func(g *Gateway, s *snapshot.Snapshot) { g.drain.Restore(s.Steering.Drain) },
+		Snapshot: func(g *Gateway, s *upgrade.Snapshot) { s.Steering.Drain = g.drain.Snapshot() },
+		Restore:  func(g *Gateway, s *upgrade.Snapshot) { g.drain.Restore(s.Steering.Drain) },
 	}}
 }
 
 // saveComponents puts the components into s, either the late ones or the others.
-func (g *Gateway) saveComponents(s *snapshot.Snapshot, late bool) {
+func (g *Gateway) saveComponents(s *upgrade.Snapshot, late bool) {
 	for _, c := range components() {
 		if c.late == late {
 			c.Snapshot(g, s)
@@ -152,7 +152,7 @@ func (g *Gateway) restore(at startStage) {
 	}
 }
 
-func snapshotLog(g *Gateway, s *snapshot.Snapshot) {
+func snapshotLog(g *Gateway, s *upgrade.Snapshot) {
 	if log := g.opts.Log; log != nil {
 		s.Log = log.Keep()
 	}
@@ -164,26 +164,26 @@ func accessPipes(g *Gateway) (list []inherit.Kept) {
 	}
 	for path, pipe := range g.opts.Log.AccessPipes() {
 		if fd := inherit.Copy(pipe); fd > 0 {
-			list = append(list, inherit.Kept{Network: snapshot.PipeNetwork, Addr: path, FD: fd})
+			list = append(list, inherit.Kept{Network: upgrade.PipeNetwork, Addr: path, FD: fd})
 		}
 	}
 	return list
 }
 
-func restoreLog(g *Gateway, s *snapshot.Snapshot) {
+func restoreLog(g *Gateway, s *upgrade.Snapshot) {
 	if log := g.opts.Log; log != nil {
 		s.RestoreErr = log.Resume(s.Log)
 	}
 }
 
-func snapshotAdvert(g *Gateway, s *snapshot.Snapshot) {
+func snapshotAdvert(g *Gateway, s *upgrade.Snapshot) {
 	k := &s.Steering
 	k.State, k.Since, k.Full, k.Off = g.members.Own.Snapshot()
 	k.PreviousProbe, k.LatestProbe = g.members.Own.Probes.Snapshot()
 }
 
 // restoreAdvert also closes the routes of a member that an operator drains, so that no client is let in after the linger.
-func restoreAdvert(g *Gateway, s *snapshot.Snapshot) {
+func restoreAdvert(g *Gateway, s *upgrade.Snapshot) {
 	k := &s.Steering
 	g.members.Own.Probes.Restore(k.PreviousProbe, k.LatestProbe)
 	off := slices.DeleteFunc(k.Off, func(ref [2]string) bool { return !g.services.offers(ref[0], ref[1]) })

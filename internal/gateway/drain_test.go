@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/client"
-	"github.com/kzfast/kzfast/internal/gateway/drain/draining"
+	"github.com/kzfast/kzfast/internal/gateway/members"
 	"github.com/kzfast/kzfast/internal/testutil/freeport"
 	"github.com/kzfast/kzfast/internal/testutil/testkit"
 )
@@ -53,7 +53,7 @@ func TestDrainAtOnce(t *testing.T) {
 			at := freeport.At(t, ip)
 			g, log := started(t, c.settings+echoAt("echo", "ws://"+at+"/echo", ""))
 			var sockets []*client.Conn
-			for range draining.DrainBatch + 5 {
+			for range members.DrainBatch + 5 {
 				sockets = append(sockets, mustEcho(t, ip, "ws://"+at+"/echo"))
 			}
 			codes := closeCodes(t, sockets)

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/internal/gateway/drain"
-	"github.com/kzfast/kzfast/internal/gateway/drain/draining"
+	"github.com/kzfast/kzfast/internal/gateway/members"
 	"github.com/kzfast/kzfast/internal/testutil/freeport"
 	"github.com/kzfast/kzfast/internal/testutil/testkit"
 )
@@ -28,7 +28,7 @@ func TestDrainPostponesMovesUntilAllOldPodsDrain(t *testing.T) {
 	if err := first.drain.Drain(time.Hour, true); err != nil {
 		t.Fatal(err)
 	}
-	time.Sleep(drain.KeepAliveGrace + 5*draining.DrainInterval) // when it would have moved
+	time.Sleep(drain.KeepAliveGrace + 5*members.DrainInterval) // when it would have moved
 	if client.moves.Load() > 0 {
 		t.Fatal("the client has moved while an old pod accepts clients")
 	}

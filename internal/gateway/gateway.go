@@ -19,20 +19,18 @@ import (
 	"github.com/kzfast/kzfast/internal/certs/acme"
 	"github.com/kzfast/kzfast/internal/gateway/backends"
 	"github.com/kzfast/kzfast/internal/gateway/backends/backendrelay"
-	"github.com/kzfast/kzfast/internal/gateway/backends/dial"
 	"github.com/kzfast/kzfast/internal/gateway/check"
 	"github.com/kzfast/kzfast/internal/gateway/listeners/accept"
 	"github.com/kzfast/kzfast/internal/gateway/listeners/refusals"
 	"github.com/kzfast/kzfast/internal/gateway/login"
-	"github.com/kzfast/kzfast/internal/gateway/login/logincache"
 	"github.com/kzfast/kzfast/internal/gateway/members"
 	"github.com/kzfast/kzfast/internal/gateway/members/balancers"
-	"github.com/kzfast/kzfast/internal/gateway/operators/bulletin"
 	"github.com/kzfast/kzfast/internal/gateway/operators/process"
+	"github.com/kzfast/kzfast/internal/gateway/operators/report"
 	"github.com/kzfast/kzfast/internal/gateway/operators/traffic"
 	"github.com/kzfast/kzfast/internal/gateway/registry"
 	"github.com/kzfast/kzfast/internal/gateway/reload"
-	"github.com/kzfast/kzfast/internal/gateway/reload/snapshot"
+	"github.com/kzfast/kzfast/internal/gateway/reload/upgrade"
 	"github.com/kzfast/kzfast/internal/gateway/trust"
 	"github.com/kzfast/kzfast/internal/gateway/tunnels"
 	"github.com/kzfast/kzfast/internal/logs"
@@ -77,11 +75,11 @@ type Gateway struct {
 	opts  Options         // These are the options passed to New.
 	tasks *tasks.Group    // tasks end when the next generation takes over.
 
-	bulletin *bulletin.Bulletin
+	bulletin *report.Bulletin
 	process  process.Info
 
 	stores    *trust.Stores
-	dial      *dial.Dialer
+	dial      *backends.Dialer
 	logins    *login.Logins
 	acme      *acme.Manager // acme obtains certificates automatically. It is nil if that is off.
 	members   *members.Members
@@ -97,8 +95,8 @@ type Gateway struct {
 	migration *reload.Migration
 	hasServed atomic.Bool // The loops run with this generation, or have done so.
 
-	before    *snapshot.Snapshot // before is the snapshot that Start restores after a binary upgrade, or nil.
-	committed bool               // The upgrade can no longer roll back to the old process.
+	before    *upgrade.Snapshot // before is the snapshot that Start restores after a binary upgrade, or nil.
+	committed bool              // The upgrade can no longer roll back to the old process.
 }
 
 // New builds a gateway of cfg. Nothing listens yet, but names are resolved.
@@ -243,12 +241,12 @@ func (g builder) require(r missing.Resource) error {
 // readSnapshot reads what the previous process has left, if there was one, and restores what the build depends on.
 func (g builder) readSnapshot() (err error) {
 	if g.opts.Snapshot != nil {
-		if g.before, err = snapshot.ReadSnapshot(g.opts.Snapshot, g.opts.Version, &g.panics); err != nil {
+		if g.before, err = upgrade.ReadSnapshot(g.opts.Snapshot, g.opts.Version, &g.panics); err != nil {
 			return err
 		}
 		g.opts.Snapshot = nil
 		if g.restore(beforeBuild); g.before.RestoreErr != nil {
-			return snapshot.TakeoverError(g.opts.Version, g.before.Release, g.before.RestoreErr)
+			return upgrade.TakeoverError(g.opts.Version, g.before.Release, g.before.RestoreErr)
 		}
 	}
 	if g.secret == nil {
@@ -261,12 +259,12 @@ func (g builder) readSnapshot() (err error) {
 // buildComponents creates the components of the generation, such as members, listeners and logins, and wires them
 // together.
 func (g builder) buildComponents() (err error) {
-	g.dial = &dial.Dialer{Log: g.log, Tasks: g.tasks, Stores: g.stores, Names: g.names}
+	g.dial = &backends.Dialer{Log: g.log, Tasks: g.tasks, Stores: g.stores, Names: g.names}
 	g.logins = login.New(g.log, g.tasks, g.stores, accept.CertificateOn)
 	g.logins.Lifetime, g.logins.Scope, g.logins.Panics = g.lifetime.Ctx, g.scope, &g.panics
 	g.logins.Redials, g.logins.MaxAge = g.cfg.Gateway.BackendRedials, g.cfg.Gateway.BackendMaxAge
 	if c := g.cfg.Cluster; c != nil && c.SharedLogins {
-		g.logins.Clients = registry.LookupFunc(g.scope, nil, func() *logincache.Cache { return logincache.NewCache(g.log, c.Keys) })
+		g.logins.Clients = registry.LookupFunc(g.scope, nil, func() *login.Cache { return login.NewCache(g.log, c.Keys) })
 	}
 	var running *cluster.Cluster
 	if !g.isFirst() {
@@ -312,7 +310,7 @@ func (g builder) buildComponents() (err error) {
 	g.services = newServices(g.Gateway)
 	g.members.Offer = g.services.offer
 	g.refusals.Closed = g.services.closedTo
-	g.bulletin = bulletin.NewBulletin(g.cfg, g.report, g.members.ID)
+	g.bulletin = report.NewBulletin(g.cfg, g.report, g.members.ID)
 	g.balancers, err = balancers.New(balancers.Options{
 		Config: g.cfg, Log: g.log, Member: g.members.ID, Table: g.members.Table, Dial: g.dial, Logins: g.logins, Vouchers: vouchers,
 		Refusals: g.refusals, RouteOf: g.services.routeOf, Full: g.full, OverLimit: g.listeners.Full,

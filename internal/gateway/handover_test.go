@@ -11,7 +11,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/kzfast/kzfast/internal/gateway/reload/dryrun"
-	"github.com/kzfast/kzfast/internal/gateway/reload/snapshot"
+	"github.com/kzfast/kzfast/internal/gateway/reload/upgrade"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/testutil/freeport"
 	"github.com/kzfast/kzfast/internal/testutil/integrity"
@@ -48,7 +48,7 @@ func TestHandOverFails(t *testing.T) {
 		echoes(t, proxied, said)
 		why := errors.New("no such program")
 		if err := g.Upgrade(t.Context(), 1, &dryrun.Plan{Reads: byte(1 + i)}, func(state []byte, files []int) error {
-			s, err := snapshot.ReadSnapshot(state, "next", &g.panics)
+			s, err := upgrade.ReadSnapshot(state, "next", &g.panics)
 			if err != nil {
 				return err
 			}

@@ -15,11 +15,11 @@ import (
 	"github.com/kzfast/kzfast/conf"
 	"github.com/kzfast/kzfast/internal/auth"
 	"github.com/kzfast/kzfast/internal/front"
+	"github.com/kzfast/kzfast/internal/gateway/check"
 	"github.com/kzfast/kzfast/internal/gateway/listeners/accept"
 	"github.com/kzfast/kzfast/internal/gateway/login"
 	"github.com/kzfast/kzfast/internal/gateway/registry"
-	"github.com/kzfast/kzfast/internal/gateway/reload/catalog"
-	"github.com/kzfast/kzfast/internal/gateway/secretfiles"
+	"github.com/kzfast/kzfast/internal/gateway/reload"
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/httpproto/origin"
 	"github.com/kzfast/kzfast/internal/service/directory"
@@ -125,7 +125,7 @@ func (g builder) buildForwardAuth(s *service) error {
 		target += "?" + f.Server.Query
 	}
 	s.forwardAuth = &front.ForwardAuth{
-		ID: catalog.Digest(f.Server.String(), f.Headers, f.Users), Send: g.services.authServers[key].Subrequest, Target: []byte(target), Headers: f.Headers, Users: f.Users,
+		ID: reload.Digest(f.Server.String(), f.Headers, f.Users), Send: g.services.authServers[key].Subrequest, Target: []byte(target), Headers: f.Headers, Users: f.Users,
 		Identity: slices.Concat(f.Headers, f.Users),
 		Timeout:  2*f.Timeout + time.Second, // This is a backstop: the proxy times the connect and the response head, and logs the failure.
 	}
@@ -247,7 +247,7 @@ func (g builder) secrets() *directory.Secrets {
 		return g.services.secrets
 	}
 	// The first generation is the current one, and so has no previous secrets.
-	secrets := directory.NewSecrets(secretfiles.SecretFilesOf(g.cfg), g.current.Load().services.secrets)
+	secrets := directory.NewSecrets(check.SecretFilesOf(g.cfg), g.current.Load().services.secrets)
 	g.services.secrets = secrets
 	// Requests scan them too. This scan lets a key be recognized that is replaced before the first request.
 	_ = g.require(missing.Resource{

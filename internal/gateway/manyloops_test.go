@@ -9,14 +9,14 @@ import (
 	"github.com/kzfast/kzfast/internal/admin"
 	"github.com/kzfast/kzfast/internal/admin/api"
 	"github.com/kzfast/kzfast/internal/admin/selection"
-	"github.com/kzfast/kzfast/internal/gateway/drain/draining"
+	"github.com/kzfast/kzfast/internal/gateway/members"
 	"github.com/kzfast/kzfast/internal/testutil/freeport"
 	"github.com/kzfast/kzfast/internal/testutil/testkit"
 )
 
 func TestDrainReachesEachOfManyLoops(t *testing.T) { // not parallel: it needs the CPUs
 	testkit.Slow(t)
-	const ip, clients = "127.0.0.1", 2 * draining.DrainBatch
+	const ip, clients = "127.0.0.1", 2 * members.DrainBatch
 	for _, loops := range []int{64, 128} {
 		at := freeport.At(t, ip)
 		settings := fmt.Sprintf("<kz:gateway><kz:loops>%d</kz:loops><kz:drain.timeout>20s</kz:drain.timeout></kz:gateway>", loops)

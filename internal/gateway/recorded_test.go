@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"github.com/kzfast/kzfast/internal/gateway/listeners/accept"
-	"github.com/kzfast/kzfast/internal/gateway/reload/snapshot"
+	"github.com/kzfast/kzfast/internal/gateway/reload/upgrade"
 	wire "github.com/kzfast/kzfast/internal/gateway/reload/upgrade/gateway"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/snapshot/columns"
@@ -22,7 +22,7 @@ import (
 // What processes of earlier releases leave is read as they meant it.
 func TestRecorded(t *testing.T) {
 	recorded.Test(t, recorded.Format{Name: "state", Write: func() []byte { return fullState(t) }, Read: func(b []byte) (any, error) {
-		s, err := snapshot.ReadSnapshot(b, "later", new(panics.Catcher))
+		s, err := upgrade.ReadSnapshot(b, "later", new(panics.Catcher))
 		if err != nil {
 			return nil, err
 		}
@@ -38,14 +38,14 @@ func TestRecorded(t *testing.T) {
 }
 
 // loopLists are the fields of l that are no tables.
-func loopLists(l *snapshot.LoopState) any {
+func loopLists(l *upgrade.LoopState) any {
 	return []any{l.Uptime, l.Requests, l.Arrivals, l.Endings, l.Tallies, l.RelayLinks, l.Poller}
 }
 
 // fullState has every field set, and each type that may stand in a conversation.
 func fullState(t *testing.T) []byte {
 	var s wire.State
-	var l snapshot.LoopState
+	var l upgrade.LoopState
 	var b wire.Background
 	recorded.Fill("state", &s, nil)
 	recorded.Fill("loop", &l.Loop, nil)
@@ -101,7 +101,7 @@ func partsOf(t *testing.T, b []byte) (list []part) {
 	}
 	table(l.Streams, reflect.TypeFor[accept.KeptStream]())
 	table(l.Conversations, reflect.TypeFor[session.Snapshot]())
-	table(l.Services, reflect.TypeFor[snapshot.ServiceState]())
+	table(l.Services, reflect.TypeFor[upgrade.ServiceState]())
 	whats := columns.Registered()
 	for _, c := range l.Conversations.Columns {
 		if c.Type != "" {

@@ -12,9 +12,7 @@ import (
 	"github.com/kzfast/kzfast/internal/gateway/listeners/accept"
 	"github.com/kzfast/kzfast/internal/gateway/members"
 	"github.com/kzfast/kzfast/internal/gateway/reload"
-	"github.com/kzfast/kzfast/internal/gateway/reload/catalog"
 	"github.com/kzfast/kzfast/internal/gateway/reload/dryrun"
-	"github.com/kzfast/kzfast/internal/gateway/reload/inplace"
 	"github.com/kzfast/kzfast/internal/logs"
 	"github.com/kzfast/kzfast/internal/session"
 )
@@ -94,14 +92,14 @@ func (r *Reload) commit() (api.Reload, error) {
 	}
 	g.process.Began, g.process.Loaded, g.process.Reloads = old.process.Began, time.Now(), old.process.Reloads+1
 	g.runOn(old.listeners.Engine, old.traffic.Sessions)
-	return inplace.Commit(g.lifetime.Ctx, old.forReload(), g.forReload(), reloadHooks{r})
+	return reload.Commit(g.lifetime.Ctx, old.forReload(), g.forReload(), reloadHooks{r})
 }
 
-func (g *Gateway) forReload() inplace.Generation {
-	return inplace.Generation{Config: g.cfg, Services: g.services.catalog, Listeners: g.listeners, Migration: g.migration}
+func (g *Gateway) forReload() reload.Generation {
+	return reload.Generation{Config: g.cfg, Services: g.services.catalog, Listeners: g.listeners, Migration: g.migration}
 }
 
-// reloadHooks implements [inplace.Hooks].
+// reloadHooks implements [reload.Hooks].
 type reloadHooks struct{ *Reload }
 
 func (r reloadHooks) LockRoutes() (unlock func()) {
@@ -179,12 +177,12 @@ func (g *Gateway) NotReloaded(why string) { g.report.NotReloaded(why) }
 
 // buildMigration lists the services, whose routes exist by now, and prepares to take over the sessions of another generation.
 func (g builder) buildMigration() {
-	var list []*catalog.Service
+	var list []*reload.Service
 	for _, s := range g.services.list {
 		claims, _ := s.run.(session.ClaimHolder)
-		list = append(list, &catalog.Service{Config: s.conf, Routes: s.routes, Handler: s.ws, Claims: claims, Pool: s.pool()})
+		list = append(list, &reload.Service{Config: s.conf, Routes: s.routes, Handler: s.ws, Claims: claims, Pool: s.pool()})
 	}
-	g.services.catalog = catalog.NewCatalog(list, g.services)
+	g.services.catalog = reload.NewCatalog(list, g.services)
 	g.migration = reload.NewMigration(reload.MigrationOptions{
 		Config: g.cfg, Log: g.log, Services: g.services.catalog, Listeners: g.listeners, Traffic: g.traffic, Latest: g.shared.latestMigration,
 	})

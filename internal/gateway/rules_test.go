@@ -14,7 +14,6 @@ import (
 	"github.com/kzfast/kzfast/internal/front"
 	"github.com/kzfast/kzfast/internal/gateway/login"
 	"github.com/kzfast/kzfast/internal/gateway/reload"
-	"github.com/kzfast/kzfast/internal/gateway/reload/catalog"
 	wire "github.com/kzfast/kzfast/internal/gateway/reload/upgrade/gateway"
 	"github.com/kzfast/kzfast/internal/service/echo"
 	"github.com/kzfast/kzfast/internal/session"
@@ -108,7 +107,7 @@ func TestReview(t *testing.T) {
 			before, now := c.before.build(t), c.now.build(t)
 			var s, carried wire.State
 			s.Routes = before.services.catalog.DescribeRoutes()
-			s.Realms = catalog.RealmsOf(before.cfg)
+			s.Realms = reload.RealmsOf(before.cfg)
 			var b bytes.Buffer
 			if err := gob.NewEncoder(&b).Encode(&s); err != nil {
 				t.Fatal(err)
@@ -117,7 +116,7 @@ func TestReview(t *testing.T) {
 				t.Fatal(err)
 			}
 			old := &carried.Routes[0]
-			change := reload.CompareRules(old.Rules, now.services.catalog.RulesOf(now.services.catalog.ReplacementRoute(old)), carried.Realms, catalog.RealmsOf(now.cfg))
+			change := reload.CompareRules(old.Rules, now.services.catalog.RulesOf(now.services.catalog.ReplacementRoute(old)), carried.Realms, reload.RealmsOf(now.cfg))
 			if got := change.CheckSession(&session.Snapshot{User: c.user, Origin: c.page}); got != c.want {
 				t.Errorf("%+v, want %+v", got, c.want)
 			}

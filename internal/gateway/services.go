@@ -17,7 +17,7 @@ import (
 	"github.com/kzfast/kzfast/internal/gateway/members"
 	"github.com/kzfast/kzfast/internal/gateway/operators/management"
 	"github.com/kzfast/kzfast/internal/gateway/operators/traffic"
-	"github.com/kzfast/kzfast/internal/gateway/reload/catalog"
+	"github.com/kzfast/kzfast/internal/gateway/reload"
 	"github.com/kzfast/kzfast/internal/gateway/tunnels"
 	"github.com/kzfast/kzfast/internal/httpproto/origin"
 	"github.com/kzfast/kzfast/internal/service/directory"
@@ -43,7 +43,7 @@ type services struct {
 	files     *directory.Memory  // files is the file cache of all directory services, or nil if there is none.
 	secrets   *directory.Secrets // likewise
 
-	catalog     *catalog.Catalog // catalog describes the services to reloads and upgrades.
+	catalog     *reload.Catalog // catalog describes the services to reloads and upgrades.
 	accepts     *accept.Index
 	centers     []*management.CommandCenter
 	list        []*service
@@ -153,13 +153,13 @@ func linked(balancer, s *conf.Service) bool {
 	return slices.ContainsFunc(balancer.Accepts, func(a *conf.Accept) bool { return slices.Contains(s.Balances, a.URI) })
 }
 
-// RouteAt implements [catalog.Index].
+// RouteAt implements [reload.Index].
 func (l *services) RouteAt(uri string) *front.Route { return l.routeOf[uri] }
 
-// ConfigOf implements [catalog.Index].
+// ConfigOf implements [reload.Index].
 func (l *services) ConfigOf(r *session.Route) *conf.Service { return l.traffic.ServiceOf[r] }
 
-// ConfigByPreviousName implements [catalog.Index].
+// ConfigByPreviousName implements [reload.Index].
 func (l *services) ConfigByPreviousName(name string) *conf.Service {
 	if s := l.byPreviousName(name); s != nil {
 		return s.conf

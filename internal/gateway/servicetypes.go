@@ -14,15 +14,13 @@ import (
 	"github.com/kzfast/kzfast/conf"
 	"github.com/kzfast/kzfast/internal/gateway/backends"
 	"github.com/kzfast/kzfast/internal/gateway/backends/backendrelay"
-	"github.com/kzfast/kzfast/internal/gateway/backends/dial"
 	"github.com/kzfast/kzfast/internal/gateway/listeners/accept"
 	"github.com/kzfast/kzfast/internal/gateway/registry"
-	"github.com/kzfast/kzfast/internal/gateway/reload/catalog"
+	"github.com/kzfast/kzfast/internal/gateway/reload"
 	"github.com/kzfast/kzfast/internal/httpproto/headers"
 	"github.com/kzfast/kzfast/internal/service/broadcast"
 	"github.com/kzfast/kzfast/internal/service/echo"
 	"github.com/kzfast/kzfast/internal/service/fixed"
-	"github.com/kzfast/kzfast/internal/service/httpresponse"
 	"github.com/kzfast/kzfast/internal/service/proxy"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/session/loophttp"
@@ -73,7 +71,7 @@ func makeRedirect(_ *Gateway, s *service) error {
 
 func makeFixedResponse(_ *Gateway, s *service) error {
 	p := s.conf.FixedResponse
-	s.newHandler = sameHandler(httpresponse.NewResponse(p.Status, p.Content.Type, p.Content.Body))
+	s.newHandler = sameHandler(fixed.NewResponse(p.Status, p.Content.Type, p.Content.Body))
 	return nil
 }
 
@@ -85,9 +83,9 @@ func upstreamOptions(s *service, g *Gateway) upstream.Options {
 		hosts = append(hosts, c.Carrier(connect).URI.Host)
 	}
 	return upstream.Options{
-		Policy: u.Policy, Sticky: u.Hash, Weights: u.Weights, Maximum: u.Maximum, Rate: u.Rate, Unpaced: u.Unpaced, ActiveChecks: u.HasActiveCheck(), Accepts: catalog.IdentityOf(c).Accepts,
+		Policy: u.Policy, Sticky: u.Hash, Weights: u.Weights, Maximum: u.Maximum, Rate: u.Rate, Unpaced: u.Unpaced, ActiveChecks: u.HasActiveCheck(), Accepts: reload.IdentityOf(c).Accepts,
 		Handshakes: u.Handshakes, RetryStatus: u.RetryStatus, Redials: g.cfg.Gateway.BackendRedials, RetryDuration: u.RetryDuration,
-		ProbeInterval: u.Check.Interval, ProbeTimeout: dial.ProbeTimeout(c), ProbeFailures: u.Check.Failures, ProbePasses: u.Check.Passes,
+		ProbeInterval: u.Check.Interval, ProbeTimeout: backends.ProbeTimeout(c), ProbeFailures: u.Check.Failures, ProbePasses: u.Check.Passes,
 		DrainKeepsSessions: u.DrainKeepsSessions, RefuseUnhealthy: u.RefuseUnhealthy, ResendOnce: u.ResendOnce, Resolver: g.names, Hosts: hosts,
 		Cookie:       stickyCookie(&u.Cookie),
 		OnLimit:      limitReporter(s.outcomes()),
@@ -223,7 +221,7 @@ func makeProxy(g *Gateway, s *service) error {
 		o.Targets = append(o.Targets, t)
 	}
 	if c.ConnectOptions.ProxyProtocol {
-		o.Preamble, o.RequestPreamble = dial.ProxyHead, dial.RequestHead
+		o.Preamble, o.RequestPreamble = backends.ProxyHead, backends.RequestHead
 	}
 	o.Forwarding = proxy.Forwarding{Client: c.ConnectOptions.ClientRequest, PublicHost: c.ConnectOptions.PublicHost, Hidden: hiddenCookies(c)}
 	o.Forwarding.RequestIDHeader, o.Forwarding.NoConventions = g.cfg.Gateway.RequestIDHeader, c.AcceptOptions.NoConventions
@@ -294,15 +292,15 @@ func makeBroadcast(g *Gateway, s *service) error {
 // buildServices builds every service of the configuration. A service that the previous generation also had inherits its
 // state.
 func (g builder) buildServices(previous *Gateway) error {
-	var old []catalog.Identity
+	var old []reload.Identity
 	if previous != nil {
-		old = catalog.IdentitiesOf(previous.cfg)
+		old = reload.IdentitiesOf(previous.cfg)
 	} else if g.before != nil {
-		old = catalog.IdentitiesOfRoutes(g.before.Routes)
+		old = reload.IdentitiesOfRoutes(g.before.Routes)
 	}
 	var former map[string]string
 	if len(old) > 0 {
-		former = catalog.FormerNames(old, catalog.IdentitiesOf(g.cfg))
+		former = reload.FormerNames(old, reload.IdentitiesOf(g.cfg))
 	}
 	l := g.services
 	for _, o := range old {

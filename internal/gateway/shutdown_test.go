@@ -16,7 +16,7 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/client"
-	"github.com/kzfast/kzfast/internal/gateway/drain/draining"
+	"github.com/kzfast/kzfast/internal/gateway/members"
 	"github.com/kzfast/kzfast/internal/gateway/reload/dryrun"
 	"github.com/kzfast/kzfast/internal/testutil/freeport"
 	"github.com/kzfast/kzfast/internal/testutil/integrity"
@@ -190,7 +190,7 @@ func TestDrainThroughHTTPProxy(t *testing.T) {
 	if r := get(t, at, "/socket", at, upgradeHeaders...); r.StatusCode != 503 {
 		t.Errorf("a new WebSocket gets %s", r.Status)
 	}
-	time.Sleep(3 * draining.DrainInterval) // for the close to fall into the middle of the frame
+	time.Sleep(3 * members.DrainInterval) // for the close to fall into the middle of the frame
 	close(goOn)
 	if got := read(t, socket); got != string(message) {
 		t.Errorf("the message under way has %d bytes", len(got))

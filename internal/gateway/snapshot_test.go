@@ -24,8 +24,7 @@ import (
 	"github.com/kzfast/kzfast/internal/gateway/listeners/accept"
 	"github.com/kzfast/kzfast/internal/gateway/listeners/datagrams"
 	"github.com/kzfast/kzfast/internal/gateway/listeners/refusals"
-	"github.com/kzfast/kzfast/internal/gateway/reload/catalog"
-	"github.com/kzfast/kzfast/internal/gateway/reload/snapshot"
+	"github.com/kzfast/kzfast/internal/gateway/reload"
 	"github.com/kzfast/kzfast/internal/gateway/reload/upgrade"
 	wire "github.com/kzfast/kzfast/internal/gateway/reload/upgrade/gateway"
 	"github.com/kzfast/kzfast/internal/session"
@@ -115,7 +114,7 @@ func TestSnapshotOfRestoredSnapshotIsTheSame(t *testing.T) {
 		}
 	}
 	fields := make(map[string]bool)
-	for _, root := range append(columns.Registered(), wire.State{}, wire.Loop{}, wire.Background{}, accept.KeptStream{}, session.Snapshot{}, snapshot.ServiceState{}) {
+	for _, root := range append(columns.Registered(), wire.State{}, wire.Loop{}, wire.Background{}, accept.KeptStream{}, session.Snapshot{}, upgrade.ServiceState{}) {
 		listFields(reflect.TypeOf(root), fields)
 	}
 	for _, name := range slices.Sorted(maps.Keys(fields)) {
@@ -151,7 +150,7 @@ func compareSample(t *testing.T, seed uint64, covered map[string]bool) {
 	c.same("loop", &g.loop.Loop, &gotLoop.Loop)
 	conversations := matching(t, g.loop.SessionRows, gotLoop.SessionRows, func(k *session.Snapshot) any { return k.ID })
 	c.same("conversations", &g.loop.SessionRows, &conversations)
-	services := matching(t, g.loop.ServiceRows, gotLoop.ServiceRows, func(k *snapshot.ServiceState) any { return k.Name })
+	services := matching(t, g.loop.ServiceRows, gotLoop.ServiceRows, func(k *upgrade.ServiceState) any { return k.Name })
 	c.same("services", &g.loop.ServiceRows, &services)
 	streams := matching(t, g.streams, gotLoop.StreamRows, func(k *accept.KeptStream) any {
 		if k.Conn.IsCarried() { // known by its socket
@@ -190,14 +189,14 @@ func matching[T any](t *testing.T, want, got []T, key func(*T) any) (list []T) {
 }
 
 // restoreAndSnapshot restores a state as Start does, and takes the next snapshot before any loop has had a turn.
-func restoreAndSnapshot(t *testing.T, config string, before []byte) (*wire.State, *wire.Background, *snapshot.LoopState) {
+func restoreAndSnapshot(t *testing.T, config string, before []byte) (*wire.State, *wire.Background, *upgrade.LoopState) {
 	g, err := New(load(t, config), Options{Logger: testLogger(t), Snapshot: before})
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer stopGateway(t, g)
 	old, s := g.before, new(wire.State)
-	old.Routes, old.Realms = g.services.catalog.DescribeRoutes(), catalog.RealmsOf(g.cfg)
+	old.Routes, old.Realms = g.services.catalog.DescribeRoutes(), reload.RealmsOf(g.cfg)
 	if err := g.startLoops(); err != nil {
 		t.Fatal(err)
 	}
@@ -216,7 +215,7 @@ func restoreAndSnapshot(t *testing.T, config string, before []byte) (*wire.State
 	})
 	g.restore(afterClients)
 	seen := new(wire.Background)
-	whole := &snapshot.Snapshot{State: s}
+	whole := &upgrade.Snapshot{State: s}
 	g.saveComponents(whole, false)
 	if err := whole.EncodeMonitoring(); err != nil || decode(s.Background, seen) != nil {
 		t.Fatal("background: ", err)

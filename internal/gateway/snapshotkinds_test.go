@@ -17,8 +17,8 @@ import (
 	"github.com/kzfast/kzfast/internal/front"
 	"github.com/kzfast/kzfast/internal/gateway/listeners/accept"
 	"github.com/kzfast/kzfast/internal/gateway/listeners/datagrams"
-	"github.com/kzfast/kzfast/internal/gateway/login/logincache"
-	"github.com/kzfast/kzfast/internal/gateway/reload/snapshot"
+	"github.com/kzfast/kzfast/internal/gateway/login"
+	"github.com/kzfast/kzfast/internal/gateway/reload/upgrade"
 	"github.com/kzfast/kzfast/internal/reverse"
 	"github.com/kzfast/kzfast/internal/service/broadcast"
 	"github.com/kzfast/kzfast/internal/service/directory"
@@ -42,7 +42,7 @@ import (
 type generator struct {
 	*sample
 	*snapshotRig
-	loop snapshot.LoopState
+	loop upgrade.LoopState
 }
 
 // The bits of engine.Kept.State that a sample uses.
@@ -322,7 +322,7 @@ func (g *generator) life(inner any) any {
 	k := all[slices.IndexFunc(all, func(k any) bool { return fmt.Sprintf("%T", k) == "*login.keptLife" })]
 	v := reflect.ValueOf(k).Elem()
 	g.fill(v)
-	v.FieldByName("Ticket").SetBytes(random[logincache.CachedLogin](g.sample).Append(nil))
+	v.FieldByName("Ticket").SetBytes(random[login.CachedLogin](g.sample).Append(nil))
 	v.FieldByName("Inner").Set(reflect.ValueOf(inner))
 	return k
 }
@@ -513,7 +513,7 @@ func (g *generator) all() {
 	l := &g.loop
 	l.Uptime = *random[time.Duration](g.sample)
 	feed := g.feedLoop("tcp")
-	l.ServiceRows = []snapshot.ServiceState{
+	l.ServiceRows = []upgrade.ServiceState{
 		{Name: "tcp", What: g.proxyLoop()}, {Name: "feed", What: feed}, {Name: "udp feed", What: g.feedLoop("udp")},
 		{Name: "at " + g.meeting, What: g.tunnels(true)}, {Name: "to " + g.backEndAt("ws"), What: g.tunnels(false)},
 	}

@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"github.com/kzfast/kzfast/internal/admin/api"
-	"github.com/kzfast/kzfast/internal/gateway/reload/catalog"
+	"github.com/kzfast/kzfast/internal/gateway/reload"
 	"github.com/kzfast/kzfast/internal/service/snmp"
 )
 
@@ -17,7 +17,7 @@ func makeSNMP(g *Gateway, s *service) error {
 		},
 	}
 	o.Asked = func(op string) func(int) { return g.management.API.Asked(op) }
-	if roles := g.cfg.Gateway.Operators.Roles; len(roles) > 0 && catalog.HasRoles(s.conf.RequireRoles, roles) {
+	if roles := g.cfg.Gateway.Operators.Roles; len(roles) > 0 && reload.HasRoles(s.conf.RequireRoles, roles) {
 		o.Role = api.Administrator // whoever is let in has the roles of one
 	}
 	if c := g.cfg.Cluster; c != nil && len(c.Keys) == 0 {

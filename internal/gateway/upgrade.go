@@ -12,12 +12,12 @@ import (
 	"github.com/kzfast/kzfast/internal/gateway/members"
 	"github.com/kzfast/kzfast/internal/gateway/operators/management"
 	"github.com/kzfast/kzfast/internal/gateway/operators/process"
-	"github.com/kzfast/kzfast/internal/gateway/reload/catalog"
+	"github.com/kzfast/kzfast/internal/gateway/reload"
 	"github.com/kzfast/kzfast/internal/gateway/reload/dryrun"
 	"github.com/kzfast/kzfast/internal/gateway/reload/upgrade"
 	wire "github.com/kzfast/kzfast/internal/gateway/reload/upgrade/gateway"
 	"github.com/kzfast/kzfast/internal/logs"
-	"github.com/kzfast/kzfast/internal/util/filecaps"
+	"github.com/kzfast/kzfast/internal/util/fileutil"
 	"github.com/kzfast/kzfast/internal/util/missing"
 	"github.com/kzfast/kzfast/internal/util/resolver"
 )
@@ -73,9 +73,9 @@ func (g *Gateway) DryRun(ctx context.Context, next *dryrun.Plan) (*api.Forecast,
 func (g *Gateway) Upgrade(ctx context.Context, number int64, next *dryrun.Plan, exec func(state []byte, files []int) error) error {
 	o := upgrade.Options{
 		Config: g.cfg, Workers: g.traffic.Sessions, Cluster: g.members.Joined, ACME: g.acme, Management: g.management,
-		Next: next, Changes: dryrun.CompareRoutes(g.forDryRun(), next, catalog.RealmsOf(g.cfg)), SaveComponents: g.saveComponents,
+		Next: next, Changes: dryrun.CompareRoutes(g.forDryRun(), next, reload.RealmsOf(g.cfg)), SaveComponents: g.saveComponents,
 	}
-	header := &wire.State{Release: g.opts.Version, Previous: g.cfg.Snapshot(g.stores.Contents()), Number: number, Realms: catalog.RealmsOf(g.cfg)}
+	header := &wire.State{Release: g.opts.Version, Previous: g.cfg.Snapshot(g.stores.Contents()), Number: number, Realms: reload.RealmsOf(g.cfg)}
 	return upgrade.Run(ctx, g.forUpgrade(), o, header, exec)
 }
 
@@ -120,7 +120,7 @@ func awaitPrivilege(g *Gateway) {
 	check := func() error {
 		blocked := accept.Upgrade{Listeners: current.Load().listeners}.Privileged()
 		i := slices.IndexFunc(blocked, accept.Blocked.IsDenied)
-		if i < 0 || filecaps.HasCapabilities(program) {
+		if i < 0 || fileutil.HasCapabilities(program) {
 			return nil
 		}
 		return fmt.Errorf("port %d is open, but the next start could not open it", blocked[i].Port)

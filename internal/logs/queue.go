@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/internal/util/buffers"
-	"github.com/kzfast/kzfast/internal/util/coalesce"
 	"github.com/kzfast/kzfast/internal/util/striped"
+	"github.com/kzfast/kzfast/internal/util/tasks"
 )
 
 // A queue decouples the code that logs, including event loops, from an output that may stall or fail, such as an unread
@@ -134,7 +134,7 @@ func (q *queue) makeDue() {
 		return
 	}
 	q.due = true
-	coalesce.Signal(q.wake)
+	tasks.Signal(q.wake)
 }
 
 // flushNow is makeDue for a caller that does not hold q.mu.

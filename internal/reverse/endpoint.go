@@ -4,7 +4,7 @@ import (
 	"net/netip"
 	"time"
 
-	"github.com/kzfast/kzfast/internal/util/backoff"
+	"github.com/kzfast/kzfast/internal/util/tasks"
 )
 
 // An Endpoint is one address at which a rendezvous is dialed. It may be a load balancer with several outer gateways.
@@ -71,7 +71,7 @@ const (
 
 // retryDelay returns the backoff after n consecutive failures.
 func retryDelay(n int, limit time.Duration) time.Duration {
-	return backoff.Backoff(minBackoff, limit, n-1)
+	return tasks.Backoff(minBackoff, limit, n-1)
 }
 
 func (e *endpointState) recordFailure() { e.failures, e.lastDial = e.failures+1, time.Now() }

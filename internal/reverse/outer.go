@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/engine"
-	"github.com/kzfast/kzfast/internal/util/overload"
+	"github.com/kzfast/kzfast/internal/pacing"
 )
 
 // OuterOptions configure a rendezvous at which this gateway listens.
@@ -54,7 +54,7 @@ type outerShard struct {
 // A waitQueue holds the waiting clients of one name on one loop, and the tunnels that can serve them.
 type waitQueue struct {
 	waiters  list.List // of *waiter, oldest first
-	patience overload.Patience
+	patience pacing.Patience
 	links    []*outerLink // the links that accept clients
 	cursor   int          // the round-robin position in links
 	idle     []*outerIdleConn

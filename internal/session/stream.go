@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/internal/session/clientlimit"
-	"github.com/kzfast/kzfast/internal/transport/dialinfo"
+	"github.com/kzfast/kzfast/internal/transport"
 	"github.com/kzfast/kzfast/wsproto"
 )
 
@@ -52,7 +52,7 @@ func (w *Worker) AcceptStream(req *Request, r *Route, by Carrier, claim *clientl
 // recv.Closed is called. For a UDP backend, each message becomes one datagram.
 func DialStream(w *Worker, to DialInfo, recv Receiver) *Stream {
 	s := &Stream{Entry: w.BackendEntry(), recv: recv}
-	if dialinfo.CarriesDatagrams(to.Path) {
+	if transport.CarriesDatagrams(to.Path) {
 		s.message = new(Assembler)
 	}
 	w.Loop.Dial(to, func(t Transport) Handler {

@@ -4,7 +4,6 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/internal/transport"
-	"github.com/kzfast/kzfast/internal/transport/dialinfo"
 )
 
 // Ignore is a [Handler] that discards all events.
@@ -31,9 +30,9 @@ type (
 	// A Handler receives the events of a [Transport].
 	Handler = transport.Handler
 	// A DialInfo says where a server is and how to reach it.
-	DialInfo = dialinfo.DialInfo
+	DialInfo = transport.DialInfo
 	// A Path is the part of a [DialInfo] that all connections to one server share.
-	Path = dialinfo.DialPath
+	Path = transport.DialPath
 )
 
 // A Loop is the event loop on which a [Worker] runs.

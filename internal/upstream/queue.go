@@ -5,7 +5,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/kzfast/kzfast/internal/util/overload"
+	"github.com/kzfast/kzfast/internal/pacing"
 )
 
 // A waitQueue holds the clients of a service for which no endpoint is free or healthy. It is shared by all event loops,
@@ -30,10 +30,10 @@ type waitQueue struct {
 
 	mu         sync.Mutex // guards the fields below
 	lanes      [numLanes]lane
-	turn       int               // the lane that is served next
-	connecting int               // the number of clients that have left the queue and are still dialing
-	growth     int               // how many dequeued clients may connect at once in addition to initialWindow
-	patience   overload.Patience // switches to newest-first order while clients give up
+	turn       int             // the lane that is served next
+	connecting int             // the number of clients that have left the queue and are still dialing
+	growth     int             // how many dequeued clients may connect at once in addition to initialWindow
+	patience   pacing.Patience // switches to newest-first order while clients give up
 	stall      stall
 	wastedAt   time.Time // when a backend last replied to a TCP client that had left
 	timer      *time.Timer
@@ -117,7 +117,7 @@ func (q *waitQueue) attemptEnded(o outcome) {
 	q.mu.Lock()
 	q.connecting--
 	if o == abandoned {
-		q.patience.GiveUp(overload.MaxQueueDelay)
+		q.patience.GiveUp(pacing.MaxQueueDelay)
 	}
 	switch {
 	case o == failed || q.length.Load() == 0:

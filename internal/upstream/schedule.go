@@ -5,8 +5,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/kzfast/kzfast/internal/util/backoff"
 	"github.com/kzfast/kzfast/internal/util/monotonic"
+	"github.com/kzfast/kzfast/internal/util/tasks"
 )
 
 // An endpoint that is down is probed with exponential backoff. But long-lived connections stay on the backend that they
@@ -179,7 +179,7 @@ func (p *Pool) backoffAfter(failures int) time.Duration {
 	if p.o.ProbeInterval > 0 {
 		limit = min(limit, p.o.ProbeInterval)
 	}
-	return backoff.Backoff(minBackoff, limit, failures)
+	return tasks.Backoff(minBackoff, limit, failures)
 }
 
 // shortenIntervals applies a probe interval that a reload has reduced to the probes that are already scheduled.

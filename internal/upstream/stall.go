@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/internal/pacing"
-	"github.com/kzfast/kzfast/internal/util/overload"
 )
 
 // While a backend is frozen, clients pile up in the wait queue. When it resumes, the oldest are about to time out.
@@ -24,7 +23,7 @@ type stall struct {
 
 // noteClientTimeout records that a client has disconnected while queued for a stalled backend. since is when it began to wait.
 func (s *stall) noteClientTimeout(since time.Time) {
-	if waited := time.Since(since); waited >= overload.MaxQueueDelay && since.After(s.began) {
+	if waited := time.Since(since); waited >= pacing.MaxQueueDelay && since.After(s.began) {
 		s.clientTimeouts, s.waited, s.lastClientTimeout = s.clientTimeouts+1, s.waited+waited, time.Now()
 	}
 }
@@ -171,7 +170,7 @@ func (a Admission) ClientClosed() (hasGivenUp bool) {
 	if w != nil {
 		since = w.since
 	}
-	if since.IsZero() || time.Since(since) < overload.MaxQueueDelay {
+	if since.IsZero() || time.Since(since) < pacing.MaxQueueDelay {
 		return false
 	}
 	l.retry.hasClosed = true
@@ -213,12 +212,12 @@ func (a Admission) RecordWastedReply() {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	q.wastedAt = time.Now()
-	q.patience.GiveUp(overload.MaxQueueDelay)
+	q.patience.GiveUp(pacing.MaxQueueDelay)
 }
 
 // noteClientTimeout records that a client has disconnected while waiting for a backend's response, which is a sign of overload.
 func (q *waitQueue) noteClientTimeout() {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	q.patience.GiveUp(overload.MaxQueueDelay)
+	q.patience.GiveUp(pacing.MaxQueueDelay)
 }

@@ -12,7 +12,7 @@ import (
 	dto "github.com/prometheus/client_model/go"
 
 	"github.com/kzfast/kzfast/internal/util/panics"
-	"github.com/kzfast/kzfast/internal/util/timeslice"
+	"github.com/kzfast/kzfast/internal/util/tasks"
 )
 
 // An Exporter is the HTTP handler for Prometheus scrapes.
@@ -68,7 +68,7 @@ func (g gatherer) Gather() (families []*dto.MetricFamily, done func(), err error
 	}
 	s, _ := scrapes.Get().(*scrape)
 	err = g.panics.Run("metrics", func() error {
-		s.slicer = new(timeslice.Slicer)
+		s.slicer = new(tasks.Slicer)
 		g.limiter.gather(s, g.sources)
 		for _, m := range All {
 			if len(s.series[m]) > 0 {
@@ -84,7 +84,7 @@ func (g gatherer) Gather() (families []*dto.MetricFamily, done func(), err error
 // A slicedWriter runs the encoder that writes to it in time slices.
 type slicedWriter struct {
 	http.ResponseWriter
-	slicer timeslice.Slicer
+	slicer tasks.Slicer
 }
 
 func (w *slicedWriter) Write(p []byte) (int, error) {

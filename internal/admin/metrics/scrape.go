@@ -5,13 +5,13 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"github.com/kzfast/kzfast/internal/util/timeslice"
+	"github.com/kzfast/kzfast/internal/util/tasks"
 )
 
 // A scrape gathers what sources emit. Values of one series are added up.
 type scrape struct {
 	series map[*Metric]map[string]*series
-	slicer *timeslice.Slicer
+	slicer *tasks.Slicer
 	key    []byte // see find
 	memory memory
 

@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/kzfast/kzfast/internal/util/coalesce"
+	"github.com/kzfast/kzfast/internal/util/tasks"
 	"github.com/kzfast/kzfast/internal/util/throttle"
 )
 
@@ -128,7 +128,7 @@ func (r *replica) adopt(host string, b *bundle) bool {
 }
 
 // notify wakes the goroutine of host, if this member has one.
-func (r *replica) notify(host string) { coalesce.Signal(r.received[host]) }
+func (r *replica) notify(host string) { tasks.Signal(r.received[host]) }
 
 // request builds the request for certificates newer than ours, for host or for all hosts if host is empty. It also
 // drops expired certificates.

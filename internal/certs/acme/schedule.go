@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/kzfast/kzfast/internal/util/backoff"
+	"github.com/kzfast/kzfast/internal/util/tasks"
 )
 
 // Let's Encrypt allows five failed validations of a name in an hour.
@@ -111,7 +111,7 @@ func (s schedule) afterIssue(leaf *x509.Certificate) schedule {
 	if leaf == nil || time.Until(leaf.NotAfter) >= leaf.NotAfter.Sub(leaf.NotBefore)/3 {
 		return next
 	}
-	wait := backoff.Backoff(time.Hour, 24*time.Hour, s.Stale)
+	wait := tasks.Backoff(time.Hour, 24*time.Hour, s.Stale)
 	next.Stale, next.Reason = s.Stale+1, errClock.Error()
 	if left := time.Until(leaf.NotAfter); left > 0 {
 		wait, next.Reason = min(wait, left/3), "the new certificate was already due for renewal; "+checkClocks
@@ -138,7 +138,7 @@ func (s schedule) retry(failed int, left time.Duration) time.Duration {
 	share := max(left/10, 0)
 	switch {
 	case s.wait() <= 0:
-		return beforeExpiry(backoff.Backoff(time.Minute, min(max(cmp.Or(share, lookEvery), time.Minute), time.Hour), failed), left)
+		return beforeExpiry(tasks.Backoff(time.Minute, min(max(cmp.Or(share, lookEvery), time.Minute), time.Hour), failed), left)
 	case s.Failures >= weekOfFailures:
 		return max(s.wait(), min(cmp.Or(share, 24*time.Hour), 24*time.Hour))
 	}

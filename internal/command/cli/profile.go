@@ -9,7 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/kzfast/kzfast/internal/admin/api"
-	"github.com/kzfast/kzfast/internal/util/outfile"
+	"github.com/kzfast/kzfast/internal/util/fileutil"
 	"github.com/kzfast/kzfast/internal/util/profiles"
 )
 
@@ -132,7 +132,7 @@ func (p *profileRequest) validate(t *talk) error {
 	case p.file == "":
 		return nil
 	}
-	if err := outfile.CheckOutput(p.file, false); err != nil {
+	if err := fileutil.CheckOutput(p.file, false); err != nil {
 		return fail(Usage, "--output: %v", err)
 	}
 	return nil
@@ -163,11 +163,11 @@ func (p *profileRequest) targets(t *talk) (members []api.Member, failed []api.Mi
 }
 
 func (p *profileRequest) save(t *talk, data []byte, missing []api.Missing) error {
-	if err := outfile.WriteOutput(p.file, data, 0o600, false); err != nil {
+	if err := fileutil.WriteOutput(p.file, data, 0o600, false); err != nil {
 		return fail(No, "--output: %v", err)
 	}
 	switch {
-	case outfile.IsOutputStream(p.file): // nothing may follow the profile on standard output
+	case fileutil.IsOutputStream(p.file): // nothing may follow the profile on standard output
 	case t.json:
 		return t.printJSON(map[string]any{"file": p.file, "missing": missing})
 	default:

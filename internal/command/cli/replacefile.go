@@ -8,7 +8,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"github.com/kzfast/kzfast/internal/util/filecaps"
+	"github.com/kzfast/kzfast/internal/util/fileutil"
 )
 
 // replaceFile puts a copy of file in the place of another one, with its mode and owner, and keeps
@@ -62,6 +62,6 @@ func copyFile(file, beside string, like fs.FileInfo) (path string, err error) {
 		os.Remove(to.Name())
 		return "", err
 	}
-	_ = filecaps.CopyCapabilities(beside, to.Name()) // last, since chown removes them; the upgrade works without, and warns
+	_ = fileutil.CopyCapabilities(beside, to.Name()) // last, since chown removes them; the upgrade works without, and warns
 	return to.Name(), nil
 }

@@ -19,7 +19,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/kzfast/kzfast/internal/admin/api"
-	"github.com/kzfast/kzfast/internal/util/outfile"
+	"github.com/kzfast/kzfast/internal/util/fileutil"
 )
 
 // supportParts are what a gateway is asked for, by the file that its answer becomes.
@@ -60,7 +60,7 @@ contain client addresses and user names: review it before you share it.`,
 		if file == "" {
 			file = "kzfast-support-" + time.Now().Format("20060102-150405") + ".tar.gz"
 		}
-		if err := outfile.CheckOutput(file, false); err != nil {
+		if err := fileutil.CheckOutput(file, false); err != nil {
 			return fail(Usage, "--output: %v", err)
 		}
 		var text bytes.Buffer
@@ -68,7 +68,7 @@ contain client addresses and user names: review it before you share it.`,
 		if err != nil {
 			return err
 		}
-		if err := outfile.WriteOutput(file, text.Bytes(), 0o600, false); err != nil {
+		if err := fileutil.WriteOutput(file, text.Bytes(), 0o600, false); err != nil {
 			return err
 		}
 		if t.json {

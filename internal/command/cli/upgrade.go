@@ -15,7 +15,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/kzfast/kzfast/internal/admin/api"
-	"github.com/kzfast/kzfast/internal/util/filecaps"
+	"github.com/kzfast/kzfast/internal/util/fileutil"
 )
 
 const (
@@ -94,7 +94,7 @@ func (t *talk) upgrade(u *upgrade, m *local, binary string, watch time.Duration)
 	if err != nil {
 		return err
 	}
-	hadCapabilities := filecaps.HasCapabilities(u.Program)
+	hadCapabilities := fileutil.HasCapabilities(u.Program)
 	if err := replaceFile(binary, u.Program, u.Before); err != nil {
 		return fail(No, "nothing was changed: %v", err)
 	}
@@ -115,7 +115,7 @@ func (t *talk) upgrade(u *upgrade, m *local, binary string, watch time.Duration)
 	}
 	t.say("%s", u.Reload.Text)
 	t.say("%s has replaced %s, which is kept as %s.", u.To, u.From, u.Before)
-	if hadCapabilities && !filecaps.HasCapabilities(u.Program) {
+	if hadCapabilities && !fileutil.HasCapabilities(u.Program) {
 		t.note("only root can copy the file capabilities of %s, so the next start may fail; list them with 'getcap %[1]s', and grant them with 'sudo setcap CAPABILITIES %s'", u.Before, u.Program)
 	}
 	if err := t.checkNoneLost(&before, u.Reload); err != nil && t.ctx.Err() == nil {

@@ -10,7 +10,7 @@ import (
 
 	"github.com/kzfast/kzfast/client/js"
 	"github.com/kzfast/kzfast/internal/admin/access"
-	"github.com/kzfast/kzfast/internal/command/home"
+	"github.com/kzfast/kzfast/internal/command/setup"
 )
 
 // files are the page, and what the members have beyond those of a home.
@@ -77,7 +77,7 @@ func sweep() {
 }
 
 func (r *room) fill(program string, places []*place) error {
-	if _, err := home.Make(r.dir, program); err != nil {
+	if _, err := setup.Make(r.dir, program); err != nil {
 		return err
 	}
 	if err := r.writeLogins(); err != nil {

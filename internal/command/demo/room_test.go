@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/kzfast/kzfast/internal/command/home"
+	"github.com/kzfast/kzfast/internal/command/setup"
 )
 
 func TestRoom(t *testing.T) {
@@ -49,7 +49,7 @@ func TestRoom(t *testing.T) {
 // TestPlaces holds what this package knows of the members' configurations to them.
 func TestPlaces(t *testing.T) {
 	dir := t.TempDir()
-	if _, err := home.Make(dir, "/bin/kzfast"); err != nil {
+	if _, err := setup.Make(dir, "/bin/kzfast"); err != nil {
 		t.Fatal(err)
 	}
 	for i := range places {

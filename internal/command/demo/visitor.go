@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/client"
-	"github.com/kzfast/kzfast/internal/util/coalesce"
+	"github.com/kzfast/kzfast/internal/util/tasks"
 )
 
 // A visitor is one demo client. It has one message on its way at a time and
@@ -65,7 +65,7 @@ func (v *visitor) state(s client.State) {
 	switch s.Phase {
 	case client.Open:
 		v.connected(s.Conn)
-		coalesce.Signal(v.open)
+		tasks.Signal(v.open)
 	case client.Closed:
 		v.connected(nil)
 		if !s.Final {

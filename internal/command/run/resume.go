@@ -11,7 +11,7 @@ import (
 	"github.com/kzfast/kzfast/conf"
 	"github.com/kzfast/kzfast/internal/gateway"
 	"github.com/kzfast/kzfast/internal/gateway/check"
-	"github.com/kzfast/kzfast/internal/gateway/reload/snapshot"
+	"github.com/kzfast/kzfast/internal/gateway/reload/upgrade"
 	"github.com/kzfast/kzfast/internal/snapshot/takeover"
 	"github.com/kzfast/kzfast/internal/util/memory"
 	"github.com/kzfast/kzfast/internal/util/missing"
@@ -30,7 +30,7 @@ func (r *reloader) resume(ctx context.Context, before *takeover.Received) error 
 	// Repeated, in case a reload was requested while signals were ignored.
 	r.manager.notify(daemon.SdNotifyReloading, "reloading")
 	r.profiles.reopen(r.missing)
-	state, err := snapshot.Summarize(before.State, before.Returned, r.options.Version)
+	state, err := upgrade.Summarize(before.State, before.Returned, r.options.Version)
 	if err != nil {
 		return r.rollBack(before, err)
 	}
@@ -69,7 +69,7 @@ func (r *reloader) reloadIfChanged(cfg *conf.Config) {
 }
 
 // takeOver starts the gateway of cfg with the clients of the old process.
-func (r *reloader) takeOver(ctx context.Context, cfg *conf.Config, before *takeover.Received, state snapshot.Summary) (g *gateway.Gateway, err error) {
+func (r *reloader) takeOver(ctx context.Context, cfg *conf.Config, before *takeover.Received, state upgrade.Summary) (g *gateway.Gateway, err error) {
 	o := r.gatewayOptions()
 	o.Snapshot, o.Commit, o.RollbackReason = before.State, before.Commit, before.Why
 	o.CanRollBack = func() bool { return !before.Returned && (!state.FromOlder || olderCanResume(cfg)) }

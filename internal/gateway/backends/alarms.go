@@ -16,7 +16,7 @@ import (
 	"github.com/kzfast/kzfast/internal/gateway/operators/report"
 	"github.com/kzfast/kzfast/internal/upstream/outage"
 	"github.com/kzfast/kzfast/internal/util/secrets"
-	"github.com/kzfast/kzfast/internal/util/timeslice"
+	"github.com/kzfast/kzfast/internal/util/tasks"
 )
 
 // maxNamedBackends is the maximum number of backends that one alarm lists.
@@ -36,7 +36,7 @@ var failing = []struct {
 // Troubles returns an alarm for each service and unhealthy condition of its backends. It runs in time slices, since
 // there may be thousands of services.
 func (w *Monitor) Troubles(now time.Time) (list []api.Trouble) {
-	var slicer timeslice.Slicer
+	var slicer tasks.Slicer
 	for _, s := range w.all {
 		slicer.Step()
 		of := s.evaluate(now)

@@ -10,7 +10,7 @@ import (
 	"github.com/kzfast/kzfast/internal/admin/api"
 	"github.com/kzfast/kzfast/internal/gateway/operators/report"
 	"github.com/kzfast/kzfast/internal/upstream/outage"
-	"github.com/kzfast/kzfast/internal/util/timeslice"
+	"github.com/kzfast/kzfast/internal/util/tasks"
 	"github.com/kzfast/kzfast/internal/util/unixsock"
 )
 
@@ -48,7 +48,7 @@ func (s *Service) portPools(to netip.AddrPort) (pools []portPool) {
 // portsInUse estimates the ports that are taken in each pool. A service spreads its connections evenly.
 func (w *Monitor) portsInUse() map[portPool]float64 {
 	used := make(map[portPool]float64)
-	var slicer timeslice.Slicer
+	var slicer tasks.Slicer
 	for _, s := range w.all {
 		slicer.Step()
 		for _, b := range s.List {
@@ -69,7 +69,7 @@ func (w *Monitor) portsInUse() map[portPool]float64 {
 // portTroubles returns an alarm for each service that has run out of ephemeral ports for a backend, or is about to.
 func (w *Monitor) portTroubles(now time.Time, ports engine.PortRange) (list []api.Trouble) {
 	used := w.portsInUse()
-	var slicer timeslice.Slicer
+	var slicer tasks.Slicer
 	for _, s := range w.all {
 		slicer.Step()
 		var worst api.Trouble

@@ -11,7 +11,6 @@ import (
 
 	"github.com/kzfast/kzfast/conf"
 	"github.com/kzfast/kzfast/internal/admin/access"
-	"github.com/kzfast/kzfast/internal/gateway/secretfiles"
 )
 
 // Load reads the configuration of one member and checks it against this host:
@@ -56,7 +55,7 @@ func checkFiles(files []string, o conf.Options, here bool, build Builder, change
 			all = append(all, append(host, predictOpening(f, cfg)...).OnThisHost(most)...)
 			all = append(all, unreadable...)
 			all = append(all, secretFiles(cfg)...)
-			all = append(all, secretfiles.SecretLinkWarnings(cfg)...)
+			all = append(all, SecretLinkWarnings(cfg)...)
 			directories := cfg.CheckDirectories()
 			all = append(all, directories...)
 			if here {

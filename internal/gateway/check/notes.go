@@ -4,11 +4,10 @@ import (
 	"slices"
 
 	"github.com/kzfast/kzfast/conf"
-	"github.com/kzfast/kzfast/internal/gateway/bypass"
 )
 
 // Notes returns the warnings that the log, 'kzfast check' and 'kzfast doctor' show, and that change neither a count nor
 // an exit status. It reads the directories that cfg serves.
 func Notes(cfg *conf.Config) []string {
-	return slices.Concat(cfg.Notes(), cfg.HostNotes(conf.SystemResolver{}), bypass.FindBypasses(cfg))
+	return slices.Concat(cfg.Notes(), cfg.HostNotes(conf.SystemResolver{}), FindBypasses(cfg))
 }

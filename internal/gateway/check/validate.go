@@ -12,7 +12,6 @@ import (
 
 	"github.com/kzfast/kzfast/conf"
 	"github.com/kzfast/kzfast/internal/admin/access"
-	"github.com/kzfast/kzfast/internal/gateway/secretfiles"
 	"github.com/kzfast/kzfast/internal/logs"
 	"github.com/kzfast/kzfast/internal/util/resolver"
 )
@@ -35,7 +34,7 @@ func validate(file string, o conf.Options) (cfg *conf.Config, own, host conf.Dia
 	}
 	names := conf.Remembered(conf.SystemResolver{})
 	anywhere, here := cfg.CheckListeners(names)
-	own = slices.Concat(own, anywhere, filesAsDirectories(cfg), secretfiles.SecretWarnings(cfg))
+	own = slices.Concat(own, anywhere, filesAsDirectories(cfg), SecretWarnings(cfg))
 	return cfg, own.Distinct(), append(cfg.CheckHost(names), here...).Distinct()
 }
 

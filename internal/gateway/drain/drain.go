@@ -8,10 +8,9 @@ import (
 
 	"github.com/kzfast/kzfast/conf"
 	"github.com/kzfast/kzfast/internal/gateway/backends/backendrelay"
-	"github.com/kzfast/kzfast/internal/gateway/drain/draining"
 	"github.com/kzfast/kzfast/internal/gateway/listeners/accept"
 	"github.com/kzfast/kzfast/internal/gateway/members"
-	"github.com/kzfast/kzfast/internal/gateway/operators/bulletin"
+	"github.com/kzfast/kzfast/internal/gateway/operators/report"
 	"github.com/kzfast/kzfast/internal/gateway/tunnels"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/util/panics"
@@ -79,7 +78,7 @@ func New(target Target, o Options) *Drainer { return &Drainer{target: target, o:
 //
 // At the drain timeout, the remaining sessions get the close code and the remaining requests are aborted. Shutdown returns
 // when nothing is left, finalFlushTimeout after the timeout, or when ctx ends.
-func (d *Drainer) Shutdown(ctx context.Context, progress *bulletin.Bulletin) {
+func (d *Drainer) Shutdown(ctx context.Context, progress *report.Bulletin) {
 	progress.LogStopping()
 	g := d.target.Running()
 	drained := d.beginShutdown()
@@ -111,7 +110,7 @@ func (d *Drainer) Shutdown(ctx context.Context, progress *bulletin.Bulletin) {
 	// A client that is asked to reconnect elsewhere may keep reaching this member again. To end that, close the ports
 	// after the time in which all sessions should have left.
 	closePorts := sync.OnceFunc(func() { d.closePorts(ctx, onlyRefusalHelps) })
-	portsUntil := time.Now().Add(draining.NewDrainSchedule(deadline, sessions).Longest(sessions))
+	portsUntil := time.Now().Add(members.NewDrainSchedule(deadline, sessions).Longest(sessions))
 	done := func(ctx context.Context) bool {
 		onlyRequests := d.hasOnlyRequests(ctx)
 		if !onlyRequests && time.Now().After(portsUntil) {

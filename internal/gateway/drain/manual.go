@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/balance"
-	"github.com/kzfast/kzfast/internal/gateway/drain/draining"
+	"github.com/kzfast/kzfast/internal/gateway/members"
 	wire "github.com/kzfast/kzfast/internal/gateway/reload/upgrade/gateway"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/util/tasks"
@@ -116,7 +116,7 @@ func (d *Drainer) runManual(ctx context.Context, order wire.Drain, following *sy
 	if ctx.Err() == nil {
 		d.o.Log.Info("drained", "sessions", d.target.OpenSessions())
 	}
-	for ; ctx.Err() == nil && time.Now().Before(order.Until); tasks.Pause(ctx, draining.DrainInterval) {
+	for ; ctx.Err() == nil && time.Now().Before(order.Until); tasks.Pause(ctx, members.DrainInterval) {
 		d.detachBatch() // A resumable stream may reconnect to this member while its ports are open.
 	}
 }

@@ -5,8 +5,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/kzfast/kzfast/internal/gateway/drain/draining"
 	"github.com/kzfast/kzfast/internal/gateway/listeners/accept"
+	"github.com/kzfast/kzfast/internal/gateway/members"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/util/tasks"
 )
@@ -30,7 +30,7 @@ func (d *Drainer) retirePorts(ctx context.Context) (hasClosed, hasSpared bool) {
 // no such port is left, or when ctx ends.
 func (d *Drainer) retireSparedPorts(ctx context.Context) {
 	for hasSpared := true; hasSpared && ctx.Err() == nil; {
-		tasks.Pause(ctx, draining.DrainInterval)
+		tasks.Pause(ctx, members.DrainInterval)
 		_, hasSpared = d.retirePorts(ctx)
 	}
 }

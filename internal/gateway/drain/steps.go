@@ -7,7 +7,6 @@ import (
 
 	"github.com/kzfast/kzfast/balance"
 	"github.com/kzfast/kzfast/internal/front"
-	"github.com/kzfast/kzfast/internal/gateway/drain/draining"
 	"github.com/kzfast/kzfast/internal/gateway/members"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/util/tasks"
@@ -52,7 +51,7 @@ func (d *Drainer) closePorts(ctx context.Context, finishes bool) {
 
 // watchAvailableMembers reopens the ports while no other member takes clients, and closes them when one does again. It ends with ctx.
 func (d *Drainer) watchAvailableMembers(ctx context.Context, finishes bool) {
-	for wasLast := false; ctx.Err() == nil; tasks.Pause(ctx, draining.DrainInterval) {
+	for wasLast := false; ctx.Err() == nil; tasks.Pause(ctx, members.DrainInterval) {
 		ready, _ := d.target.Running().Members.AvailablePeers()
 		switch {
 		case ready == 0 && d.target.ArePortsClosed():
@@ -115,8 +114,8 @@ const peerWait = 5 * time.Second
 func (d *Drainer) sendAway(ctx context.Context, deadline time.Time, done func(context.Context) bool) {
 	ctx, cancel := context.WithDeadline(ctx, deadline)
 	defer cancel()
-	schedule := draining.NewDrainSchedule(deadline, d.target.OpenSessions())
-	for began := time.Now(); ctx.Err() == nil && !done(ctx); tasks.Pause(ctx, draining.DrainInterval) {
+	schedule := members.NewDrainSchedule(deadline, d.target.OpenSessions())
+	for began := time.Now(); ctx.Err() == nil && !done(ctx); tasks.Pause(ctx, members.DrainInterval) {
 		d.detachBatch()
 		var spared session.Filter
 		if time.Since(began) < time.Until(deadline) { // Congested clients are spared until halfway to the deadline.
@@ -141,8 +140,8 @@ const KeepAliveGrace = time.Second
 func (d *Drainer) letFinish(ctx context.Context, deadline time.Time) {
 	ctx, cancel := context.WithDeadline(ctx, deadline)
 	defer cancel()
-	schedule := draining.NewDrainSchedule(deadline, d.target.OpenSessions())
-	for ; ctx.Err() == nil && !d.isEmpty(ctx); tasks.Pause(ctx, draining.DrainInterval) {
+	schedule := members.NewDrainSchedule(deadline, d.target.OpenSessions())
+	for ; ctx.Err() == nil && !d.isEmpty(ctx); tasks.Pause(ctx, members.DrainInterval) {
 		ready, _ := d.AvailableMembers()
 		open, batch := d.target.OpenSessions(), schedule.Batch(max(ready, 1))
 		if !schedule.MustMove(open, batch) && d.target.Running().Members.IsRollingOut(d.minLinger()) {
@@ -178,7 +177,7 @@ const firstRequestWait = time.Second
 func (d *Drainer) finishRequests(ctx context.Context, deadline time.Time) {
 	ctx, cancel := context.WithDeadline(ctx, deadline)
 	defer cancel()
-	for began := time.Now(); ; tasks.Pause(ctx, draining.DrainInterval) {
+	for began := time.Now(); ; tasks.Pause(ctx, members.DrainInterval) {
 		d.dismissBatch(math.MaxInt/2, false, nil) // A request may have been upgraded to a WebSocket meanwhile.
 		d.detachBatch()
 		open := d.target.OpenSessions()
@@ -196,8 +195,8 @@ func (d *Drainer) finishRequests(ctx context.Context, deadline time.Time) {
 func (d *Drainer) moveAway(ctx context.Context, move func([]*session.Worker, int)) {
 	for d.target.OpenSessions() > 0 && ctx.Err() == nil {
 		ready, _ := d.AvailableMembers()
-		move(d.target.Workers(), draining.DrainBatch*ready)
-		tasks.Pause(ctx, draining.DrainInterval)
+		move(d.target.Workers(), members.DrainBatch*ready)
+		tasks.Pause(ctx, members.DrainInterval)
 	}
 }
 
@@ -216,7 +215,7 @@ func (d *Drainer) dismissBatch(n int, move bool, spared session.Filter) {
 // through another member.
 func (d *Drainer) detachBatch() {
 	ready, _ := d.AvailableMembers()
-	session.DetachSome(d.target.Workers(), draining.DrainBatch*ready, wsproto.CodeGoingAway)
+	session.DetachSome(d.target.Workers(), members.DrainBatch*ready, wsproto.CodeGoingAway)
 }
 
 // AvailableMembers returns how many other members can take clients now, and how many are up but cannot yet. Other gateways that

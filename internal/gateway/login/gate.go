@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/internal/pacing"
-	"github.com/kzfast/kzfast/internal/util/overload"
 )
 
 // assumedPatience is how long a client is assumed to wait for its login, since a realm is not told when a client
@@ -23,7 +22,7 @@ type loginLimiter struct {
 	mu         sync.Mutex
 	free       int
 	timedOutAt time.Time // when a login last timed out while waiting for a slot
-	waiters    overload.WaitQueue[chan *pacing.Handshake]
+	waiters    pacing.WaitQueue[chan *pacing.Handshake]
 }
 
 func newLoginLimiter(n int) *loginLimiter { return &loginLimiter{free: n} }

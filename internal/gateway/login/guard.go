@@ -14,7 +14,6 @@ import (
 	"github.com/kzfast/kzfast/conf"
 	"github.com/kzfast/kzfast/internal/auth"
 	"github.com/kzfast/kzfast/internal/front"
-	"github.com/kzfast/kzfast/internal/gateway/login/logincache"
 	"github.com/kzfast/kzfast/internal/gateway/registry"
 	"github.com/kzfast/kzfast/internal/httpproto/headers"
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
@@ -24,8 +23,8 @@ import (
 // A guard admits the users of a service's realm. It is immutable.
 type guard struct {
 	realm   *realm
-	clients *logincache.Cache // of all members; nil if none is known
-	service string            // by name
+	clients *Cache // of all members; nil if none is known
+	service string // by name
 	chain   func(front.Client) []*x509.Certificate
 	Timeout time.Duration // session-timeout; 0: none
 	roles   []string

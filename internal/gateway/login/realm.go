@@ -19,7 +19,6 @@ import (
 	"github.com/kzfast/kzfast/internal/admin/access"
 	"github.com/kzfast/kzfast/internal/auth"
 	"github.com/kzfast/kzfast/internal/front"
-	"github.com/kzfast/kzfast/internal/gateway/login/logincache"
 	"github.com/kzfast/kzfast/internal/gateway/registry"
 	"github.com/kzfast/kzfast/internal/gateway/trust"
 	"github.com/kzfast/kzfast/internal/upstream/outage"
@@ -36,7 +35,7 @@ type Logins struct {
 	stores *trust.Stores
 	chain  func(front.Client) []*x509.Certificate // the certificate that a client has shown, see CertificateOn
 
-	Clients   *logincache.Cache // of all members; nil if none is known
+	Clients   *Cache // of all members; nil if none is known
 	Scope     *registry.Scope
 	Panics    *panics.Catcher
 	Operators access.Users    // nil: none has a password

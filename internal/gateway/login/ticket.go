@@ -9,7 +9,6 @@ import (
 	"github.com/kzfast/kzfast/conf"
 	"github.com/kzfast/kzfast/internal/auth"
 	"github.com/kzfast/kzfast/internal/front"
-	"github.com/kzfast/kzfast/internal/gateway/login/logincache"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/wsproto"
 )
@@ -17,7 +16,7 @@ import (
 // A ticket is a login that an authentication server has accepted. The other members cache it for as long as its session
 // lasts. It is the Ticket of a [front.Login].
 type ticket struct {
-	logincache.CachedLogin
+	CachedLogin
 	recheck func(done func(auth.Status)) // checks the login with the server; nil unless it came from the cache
 }
 
@@ -42,7 +41,7 @@ func (g *guard) withTicket(l front.Login, client auth.Client, authorization []by
 	if g.Timeout > 0 && (ends.IsZero() || time.Until(ends) > g.Timeout) {
 		ends = time.Now().Add(g.Timeout)
 	}
-	l.Ticket = &ticket{CachedLogin: logincache.CachedLogin{Key: g.clients.KeyOf(g.credentials(client, authorization)...), User: l.Principal, Roles: l.Roles, Ends: ends}}
+	l.Ticket = &ticket{CachedLogin: CachedLogin{Key: g.clients.KeyOf(g.credentials(client, authorization)...), User: l.Principal, Roles: l.Roles, Ends: ends}}
 	return l
 }
 
@@ -61,7 +60,7 @@ func (g *guard) cachedLogin(client auth.Client, authorization []byte) (l front.L
 }
 
 // hold publishes a login to the other members until the session of r ends.
-func (r *timedReceiver) hold(ch session.Channel, t *ticket, clients *logincache.Cache) {
+func (r *timedReceiver) hold(ch session.Channel, t *ticket, clients *Cache) {
 	r.ticket, r.clients = t, clients
 	clients.Enter(&t.CachedLogin)
 	if t.recheck != nil {
@@ -72,7 +71,7 @@ func (r *timedReceiver) hold(ch session.Channel, t *ticket, clients *logincache.
 // scheduleRecheck verifies a cached login after a random delay, and closes the session if the server rejects it.
 func (r *timedReceiver) scheduleRecheck(ch session.Channel) {
 	loop, stop := ch.Worker().Loop, r.stop
-	cancel := loop.AfterRealTime(logincache.GracePeriod/4+rand.N(logincache.GracePeriod*3/4), func() {
+	cancel := loop.AfterRealTime(GracePeriod/4+rand.N(GracePeriod*3/4), func() {
 		r.stop, r.rechecking = stop, true
 		r.ticket.recheck(func(s auth.Status) {
 			loop.Post(func() {

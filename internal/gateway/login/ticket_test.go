@@ -15,7 +15,6 @@ import (
 	"github.com/kzfast/kzfast/conf"
 	"github.com/kzfast/kzfast/internal/auth"
 	"github.com/kzfast/kzfast/internal/front"
-	"github.com/kzfast/kzfast/internal/gateway/login/logincache"
 	"github.com/kzfast/kzfast/internal/service/echo"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/session/clientlimit"
@@ -44,7 +43,7 @@ func (p *people) RoundTrip(r *http.Request) (*http.Response, error) {
 type desk struct {
 	id      string
 	other   *desk
-	clients *logincache.Cache
+	clients *Cache
 	guard   *guard
 	service session.Service
 	loop    *looptest.Loop[session.Transport]
@@ -52,7 +51,7 @@ type desk struct {
 }
 
 func newDesk(t *testing.T, id string, p *people, timeout time.Duration) *desk {
-	d := &desk{id: id, clients: logincache.NewCache(slog.New(slog.DiscardHandler), [][]byte{[]byte("0123456789abcdef")}), loop: &looptest.Loop[session.Transport]{Time: time.Now(), Posted: make(chan func(), 8)}}
+	d := &desk{id: id, clients: NewCache(slog.New(slog.DiscardHandler), [][]byte{[]byte("0123456789abcdef")}), loop: &looptest.Loop[session.Transport]{Time: time.Now(), Posted: make(chan func(), 8)}}
 	r := &realm{
 		loginCounts: new(loginCounts),
 		Realm:       auth.Realm{Modules: []auth.Module{{Login: &auth.Remote{URL: "http://people/", Client: &http.Client{Transport: p}}}}}, identity: "people", ctx: t.Context(), atOnce: auth.AtOnce(t.Context()),
@@ -123,14 +122,14 @@ func TestClientsOfALostMember(t *testing.T) {
 		}
 		p.removed.Store("ann", true)
 		for range 3 { // both are asked for at the same time, for which this realm has no room
-			two.loop.Advance(logincache.GracePeriod)
+			two.loop.Advance(GracePeriod)
 			synctest.Wait()
 			for len(two.loop.Posted) > 0 {
 				(<-two.loop.Posted)()
 			}
 		}
 		if joe.Closed || !ann.Closed {
-			t.Errorf("after %v the client of joe is closed: %v, that of ann, whom the server has removed: %v", logincache.GracePeriod, joe.Closed, ann.Closed)
+			t.Errorf("after %v the client of joe is closed: %v, that of ann, whom the server has removed: %v", GracePeriod, joe.Closed, ann.Closed)
 		}
 		two.loop.Advance(time.Hour)
 		if !joe.Closed {
@@ -162,7 +161,7 @@ func TestThrottledCheckKeepsBelievedClient(t *testing.T) {
 		if res := two.guard.realm.check(guesser, guess, nil); res.Status != auth.Limited {
 			t.Fatalf("the second guess gets %+v", res)
 		}
-		two.loop.Advance(logincache.GracePeriod)
+		two.loop.Advance(GracePeriod)
 		synctest.Wait()
 		if len(two.loop.Posted) == 0 {
 			t.Fatal("the login was not checked")

@@ -4,7 +4,6 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/conf"
-	"github.com/kzfast/kzfast/internal/gateway/login/logincache"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/snapshot/columns"
 	"github.com/kzfast/kzfast/wsproto"
@@ -17,7 +16,7 @@ type timedService struct {
 	sessionTimeout time.Duration // the realm's session-timeout; 0 for no limit
 	open           bool          // the service needs no login, though sessions from before a reload may have one
 
-	clients *logincache.Cache // the cluster's login cache, or nil
+	clients *Cache // the cluster's login cache, or nil
 }
 
 // WithTimeout wraps s, the service configured by c, so that its sessions end when their logins do. It returns nil if s
@@ -49,7 +48,7 @@ func (s *timedService) Continue(ch session.Channel, saved any, p session.Passage
 	var t *ticket
 	if k, timed := saved.(*keptLife); timed {
 		saved = k.Inner
-		if l, err := logincache.ReadCachedLogin(k.Ticket); err == nil && k.Ticket != nil && s.clients != nil {
+		if l, err := ReadCachedLogin(k.Ticket); err == nil && k.Ticket != nil && s.clients != nil {
 			t = &ticket{CachedLogin: *l}
 		}
 		if k.Login > 0 {
@@ -106,7 +105,7 @@ type timedReceiver struct {
 	stop    func()
 
 	ticket  *ticket // nil unless the login is shared with other members
-	clients *logincache.Cache
+	clients *Cache
 
 	rechecking bool // the login server is being asked about the ticket
 }
@@ -116,7 +115,7 @@ func init() { columns.Register("life", new(keptLife)) }
 // A keptLife is the snapshot of a timedReceiver for a binary upgrade.
 type keptLife struct {
 	Login  time.Duration // the time until the login expires; 0 for never
-	Ticket []byte        // an encoded [logincache.CachedLogin], or nil
+	Ticket []byte        // an encoded [CachedLogin], or nil
 	Inner  any
 }
 

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/balance"
-	"github.com/kzfast/kzfast/internal/gateway/drain/draining"
 )
 
 // An Advert is what this member offers: one entry per balance URI of each service that takes clients. It is read
@@ -21,7 +20,7 @@ type Advert struct {
 	send    func(advert []byte)                                     // to the others
 	Offer   func(balance.State, map[[2]string]bool) *balance.Advert // what the services offer in a state, but for off
 
-	Probes draining.ReadinessProbes // by which load balancers ask for the state
+	Probes ReadinessProbes // by which load balancers ask for the state
 
 	Full    atomic.Bool // there is no room for another client
 	mu      sync.Mutex

@@ -13,8 +13,8 @@ import (
 	"github.com/kzfast/kzfast/balance"
 	"github.com/kzfast/kzfast/cluster"
 	"github.com/kzfast/kzfast/conf"
-	"github.com/kzfast/kzfast/internal/util/coalesce"
 	"github.com/kzfast/kzfast/internal/util/resolver"
+	"github.com/kzfast/kzfast/internal/util/tasks"
 )
 
 // Whoever reaches the port of a cluster without a key can join it. There a
@@ -256,13 +256,13 @@ func (c *claims) named() (n int) {
 // settle follows links and name servers until the generation ends: where a member
 // is and what a name leads to is known only after a while, and names may change.
 func (m *Members) settle() {
-	tick := coalesce.AfterAligned(claimsEvery)
+	tick := tasks.AfterAligned(claimsEvery)
 	for {
 		select {
 		case <-m.Tasks.Ctx.Done():
 			return
 		case <-tick:
-			tick = coalesce.AfterAligned(claimsEvery)
+			tick = tasks.AfterAligned(claimsEvery)
 			m.mu.Lock()
 			m.judgeAgain()
 			m.mu.Unlock()

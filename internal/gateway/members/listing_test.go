@@ -13,7 +13,7 @@ import (
 	"github.com/kzfast/kzfast/balance"
 	"github.com/kzfast/kzfast/cluster"
 	"github.com/kzfast/kzfast/conf"
-	"github.com/kzfast/kzfast/internal/gateway/backends/dial"
+	"github.com/kzfast/kzfast/internal/gateway/backends"
 	"github.com/kzfast/kzfast/internal/gateway/operators/report"
 	"github.com/kzfast/kzfast/internal/testutil/freeport"
 	"github.com/kzfast/kzfast/internal/testutil/testkit"
@@ -28,7 +28,7 @@ func alone(t *testing.T, ip string, book *testkit.Log) *Members {
 		Config: &conf.Config{Cluster: &conf.Cluster{Name: "c", Accepts: []conf.URI{{Scheme: "tcp", Host: ip, Port: freeport.New(t)}}}},
 		Log:    book.Logger(), Report: &report.Reporter{Log: book.Logger(), Journal: new(record.Journal)}, Tasks: tasks.New(), Verify: func(string) {},
 	}
-	o.Lifetime, o.Dialer = o.Tasks, &dial.Dialer{Log: o.Log, Tasks: o.Tasks, Names: new(resolver.Resolver)}
+	o.Lifetime, o.Dialer = o.Tasks, &backends.Dialer{Log: o.Log, Tasks: o.Tasks, Names: new(resolver.Resolver)}
 	m, err := New(o, "")
 	if err != nil {
 		t.Fatal(err)

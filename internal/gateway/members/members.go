@@ -17,7 +17,7 @@ import (
 	"github.com/kzfast/kzfast/cluster"
 	"github.com/kzfast/kzfast/conf"
 	"github.com/kzfast/kzfast/internal/certs/acme"
-	"github.com/kzfast/kzfast/internal/gateway/backends/dial"
+	"github.com/kzfast/kzfast/internal/gateway/backends"
 	"github.com/kzfast/kzfast/internal/gateway/operators/report"
 	"github.com/kzfast/kzfast/internal/gateway/registry"
 	"github.com/kzfast/kzfast/internal/util/panics"
@@ -37,7 +37,7 @@ type Options struct {
 	Tasks    *tasks.Group // of the generation
 	Lifetime *tasks.Group // of the process
 	Panics   *panics.Catcher
-	Dialer   *dial.Dialer
+	Dialer   *backends.Dialer
 	Verify   func(id string)     // checks the relayed connections to a member that may be dead
 	Heard    func(cluster.Event) // every event, in order
 	Scope    *registry.Scope

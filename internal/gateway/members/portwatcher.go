@@ -11,8 +11,7 @@ import (
 
 	"github.com/kzfast/kzfast/balance"
 	"github.com/kzfast/kzfast/cluster"
-	"github.com/kzfast/kzfast/internal/gateway/backends/dial"
-	"github.com/kzfast/kzfast/internal/util/coalesce"
+	"github.com/kzfast/kzfast/internal/gateway/backends"
 	"github.com/kzfast/kzfast/internal/util/panics"
 	"github.com/kzfast/kzfast/internal/util/tasks"
 )
@@ -46,7 +45,7 @@ type prober struct {
 	log     *slog.Logger
 	tasks   *tasks.Group
 	panics  *panics.Catcher
-	dial    *dial.Dialer
+	dial    *backends.Dialer
 	table   *balance.Directory
 	tickets tls.ClientSessionCache // lets repeated probes of a TLS port resume the TLS session
 	wakeup  chan struct{}          // requests an early check for due probes; see wake
@@ -56,7 +55,7 @@ type prober struct {
 	transport cluster.Transport // see [Options]
 }
 
-func newProber(d *dial.Dialer, table *balance.Directory, p *panics.Catcher) *prober {
+func newProber(d *backends.Dialer, table *balance.Directory, p *panics.Catcher) *prober {
 	return &prober{
 		log: d.Log, tasks: d.Tasks, panics: p, dial: d, table: table, tickets: tls.NewLRUClientSessionCache(0), wakeup: make(chan struct{}, 1),
 		identify: func(string) string { return "" },
@@ -106,7 +105,7 @@ type memberProbeState struct {
 }
 
 // wake makes the watcher check for due probes now. Safe for any goroutine.
-func (r *prober) wake() { coalesce.Signal(r.wakeup) }
+func (r *prober) wake() { tasks.Signal(r.wakeup) }
 
 // watch probes the members' client ports as they become due, until the gateway stops.
 func (r *prober) watch() {
@@ -139,7 +138,7 @@ func (k *portWatcher) nextCheck() <-chan time.Time {
 			return time.After(k.normalPeriod() / checksPerPeriod)
 		}
 	}
-	return coalesce.AfterAligned(idleCheckPeriod)
+	return tasks.AfterAligned(idleCheckPeriod)
 }
 
 // needsProbes reports whether the member needs probing: clients were recently sent to it, or its health is in doubt.

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/balance"
-	"github.com/kzfast/kzfast/internal/gateway/backends/dial"
+	"github.com/kzfast/kzfast/internal/gateway/backends"
 	"github.com/kzfast/kzfast/internal/testutil/freeport"
 	"github.com/kzfast/kzfast/internal/util/panics"
 	"github.com/kzfast/kzfast/internal/util/resolver"
@@ -21,7 +21,7 @@ import (
 
 // newDoorkeeper watches members that are only in its table.
 func newDoorkeeper(t *testing.T) *portWatcher {
-	d := &dial.Dialer{Log: slog.New(slog.DiscardHandler), Tasks: tasks.New(), Names: new(resolver.Resolver)}
+	d := &backends.Dialer{Log: slog.New(slog.DiscardHandler), Tasks: tasks.New(), Names: new(resolver.Resolver)}
 	t.Cleanup(d.Tasks.End)
 	k := &portWatcher{prober: newProber(d, balance.New(balance.Options{SelfID: "self"}), new(panics.Catcher)), members: make(map[string]*memberProbeState), results: make(chan memberProbeResult)}
 	return k

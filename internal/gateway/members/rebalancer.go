@@ -10,7 +10,6 @@ import (
 	"github.com/kzfast/kzfast/balance"
 	"github.com/kzfast/kzfast/conf"
 	"github.com/kzfast/kzfast/internal/front"
-	"github.com/kzfast/kzfast/internal/gateway/members/rebalance"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/util/tasks"
 )
@@ -23,7 +22,7 @@ type rebalancer struct {
 	released atomic.Int64 // released clients that have not yet been reported to the pacer
 
 	mu    sync.Mutex // two generations overlap during a reload
-	pacer rebalance.RebalancePacer
+	pacer RebalancePacer
 }
 
 // start starts the rebalancer's goroutine if m's configuration enables it and it is not already running.
@@ -41,9 +40,9 @@ func (r *rebalancer) start(m *Members, workers []*session.Worker) {
 
 func (s *State) rebalance(ctx context.Context, log *slog.Logger, workers []*session.Worker) {
 	// After an upgrade, the other members must see this one as newly joined, as its new planner does.
-	tasks.Pause(ctx, 3*rebalance.RebalanceTick)
-	planner := rebalance.RebalancePlanner{Self: s.ID, Report: func(e rebalance.RebalanceEvent) { log.Info(string(e)) }}
-	for ; ctx.Err() == nil; tasks.Pause(ctx, rebalance.RebalanceTick) {
+	tasks.Pause(ctx, 3*RebalanceTick)
+	planner := RebalancePlanner{Self: s.ID, Report: func(e RebalanceEvent) { log.Info(string(e)) }}
+	for ; ctx.Err() == nil; tasks.Pause(ctx, RebalanceTick) {
 		s.mu.Lock()
 		m, c := s.active, s.active.Config
 		s.mu.Unlock()
@@ -68,7 +67,7 @@ func (s *State) rebalance(ctx context.Context, log *slog.Logger, workers []*sess
 // allowForVerdicts adjusts the list of members so that rebalancing moves no clients to an avoided member. An avoided
 // member that has lost most of its clients is removed, so that its readmission counts as a join. Any other is marked as
 // full, because a verdict alone must not cause clients to be closed.
-func allowForVerdicts(all []rebalance.MemberLoad, isAvoided func(id string) bool) (list []rebalance.MemberLoad) {
+func allowForVerdicts(all []MemberLoad, isAvoided func(id string) bool) (list []MemberLoad) {
 	total := 0
 	for _, m := range all {
 		total += m.Clients
@@ -111,9 +110,9 @@ func (r *rebalancer) releaseFollowers(m *Members, workers []*session.Worker) {
 
 // pace returns how many clients that follow redirects may be released now.
 func (r *rebalancer) pace(m *Members, surplus int) int {
-	var list []rebalance.MemberLoad
+	var list []MemberLoad
 	for _, p := range m.Table.Peers() {
-		list = append(list, rebalance.MemberLoad{ID: p.Member, Clients: p.Conns, IsUnproven: p.IsUnproven, IsFailing: p.IsFailing})
+		list = append(list, MemberLoad{ID: p.Member, Clients: p.Conns, IsUnproven: p.IsUnproven, IsFailing: p.IsFailing})
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -5,7 +5,6 @@ import (
 	"math"
 
 	"github.com/kzfast/kzfast/balance"
-	"github.com/kzfast/kzfast/internal/gateway/members/rebalance"
 )
 
 // A Share is what a member reports for rebalancing, as two varints in its load sample. Unlike the sample's session
@@ -37,11 +36,11 @@ func parseShare(b []byte) (_ *Share, rest []byte) {
 }
 
 // exchangeShares stores own for this member's next load samples, and returns the arguments for
-// [rebalance.RebalancePlanner.Step].
-func (s *State) exchangeShares(own Share) (list []rebalance.MemberLoad, isSteady bool) {
+// [RebalancePlanner.Step].
+func (s *State) exchangeShares(own Share) (list []MemberLoad, isSteady bool) {
 	state, _, isFull, _ := s.Own.Snapshot()
 	if isSteady = state == balance.Up && own.Weight > 0; isSteady {
-		list = append(list, rebalance.MemberLoad{ID: s.ID, Clients: own.WebSockets, Weight: own.Weight, IsFull: isFull})
+		list = append(list, MemberLoad{ID: s.ID, Clients: own.WebSockets, Weight: own.Weight, IsFull: isFull})
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -55,7 +54,7 @@ func (s *State) exchangeShares(own Share) (list []rebalance.MemberLoad, isSteady
 			isSteady = isSteady && o.share.WebSockets == 0
 		case o.share.Weight > 0:
 			isSteady = isSteady && !o.unlinked // an unlinked member stays listed, or reconnecting would count as a join
-			list = append(list, rebalance.MemberLoad{ID: id, Clients: o.share.WebSockets, Weight: o.share.Weight, IsFull: o.state == balance.Full})
+			list = append(list, MemberLoad{ID: id, Clients: o.share.WebSockets, Weight: o.share.Weight, IsFull: o.state == balance.Full})
 		}
 	}
 	return list, isSteady

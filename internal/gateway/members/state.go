@@ -7,7 +7,7 @@ import (
 	"github.com/kzfast/kzfast/balance"
 	"github.com/kzfast/kzfast/cluster"
 	"github.com/kzfast/kzfast/conf"
-	"github.com/kzfast/kzfast/internal/gateway/backends/dial"
+	"github.com/kzfast/kzfast/internal/gateway/backends"
 )
 
 // A State holds what the process knows about its cluster, and survives configuration reloads. Each configuration has
@@ -42,7 +42,7 @@ func newState(id string, o *Options) *State {
 	s.Arrivals.Start()
 	s.Table = balance.New(balance.Options{SelfID: id, Logger: o.Log})
 	s.Listing = &listing{log: o.Log, report: o.Report, tasks: o.Lifetime, table: s.Table}
-	s.Reach = newProber(&dial.Dialer{Log: o.Log, Tasks: o.Lifetime, Names: o.Dialer.Names}, s.Table, o.Panics)
+	s.Reach = newProber(&backends.Dialer{Log: o.Log, Tasks: o.Lifetime, Names: o.Dialer.Names}, s.Table, o.Panics)
 	s.Reach.transport, s.Reach.identify = o.Transport, s.memberWithTag
 	s.Own = &Advert{member: id, table: s.Table, listing: s.Listing, off: make(map[[2]string]bool), send: s.advertise}
 	return s

@@ -18,8 +18,8 @@ import (
 	"github.com/kzfast/kzfast/internal/testutil/looptest"
 	"github.com/kzfast/kzfast/internal/testutil/recovery"
 	"github.com/kzfast/kzfast/internal/testutil/sitetest"
+	"github.com/kzfast/kzfast/internal/transport"
 	"github.com/kzfast/kzfast/internal/upstream"
-	"github.com/kzfast/kzfast/internal/util/idle"
 	"github.com/kzfast/kzfast/wsproto"
 )
 
@@ -38,18 +38,18 @@ type rig struct {
 	loop   *recovery.Loop
 	server *recovery.Server
 	worker *front.Worker
-	idle   *idle.IdleBudget
+	idle   *transport.IdleBudget
 }
 
 func newRig(t *testing.T, server *recovery.Server) *rig {
 	r := &rig{t: t, loop: recovery.NewLoop(t), server: server}
 	r.worker = front.NewWorker(r.loop, 0, new(front.Options))
-	r.idle = idle.NewIdleBudget(1, func(_ int, task func()) bool { return r.loop.Post(task) }, func(int) int { return 10_000 })
+	r.idle = transport.NewIdleBudget(1, func(_ int, task func()) bool { return r.loop.Post(task) }, func(int) int { return 10_000 })
 	r.loop.Listen(backendAddr, r.acceptAtBackend)
 	return r
 }
 
-func (r *rig) IdleBudget() *idle.IdleBudget      { return r.idle }
+func (r *rig) IdleBudget() *transport.IdleBudget { return r.idle }
 func (*rig) ReserveTimeWait(netip.AddrPort) bool { return true }
 
 // probe succeeds also during a freeze, in which the backend's kernel still accepts connections.

@@ -10,7 +10,6 @@ import (
 	"github.com/kzfast/kzfast/internal/front"
 	"github.com/kzfast/kzfast/internal/gateway/listeners/accept"
 	"github.com/kzfast/kzfast/internal/gateway/operators/traffic"
-	"github.com/kzfast/kzfast/internal/gateway/reload/catalog"
 	wire "github.com/kzfast/kzfast/internal/gateway/reload/upgrade/gateway"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/session/websocket"
@@ -20,7 +19,7 @@ import (
 type MigrationOptions struct {
 	Config    *conf.Config
 	Log       *slog.Logger
-	Services  *catalog.Catalog
+	Services  *Catalog
 	Listeners *accept.Listeners
 	Traffic   *traffic.Traffic
 
@@ -67,7 +66,7 @@ const (
 
 // Prepare compares the old login realms with the new ones ahead of time, because that is too slow for an event loop.
 func (m *Migration) Prepare(before map[string]*wire.Realm) {
-	m.realms = catalog.RealmsOf(m.o.Config)
+	m.realms = RealmsOf(m.o.Config)
 	for name, was := range before {
 		was.Equal(m.realms[name]) // Equal caches its result for the loops.
 	}

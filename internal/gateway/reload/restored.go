@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"github.com/kzfast/kzfast/internal/front"
-	"github.com/kzfast/kzfast/internal/gateway/reload/catalog"
 	wire "github.com/kzfast/kzfast/internal/gateway/reload/upgrade/gateway"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/wsproto"
@@ -21,7 +20,7 @@ type RestoredRoutes struct {
 // upgrade.
 func (m *Migration) RestoreRoutes(s *wire.State) *RestoredRoutes {
 	m.o.Services.ClearRateLimits(s.Routes)
-	list, realms := make([]*successor, len(s.Routes)), catalog.RealmsOf(m.o.Config)
+	list, realms := make([]*successor, len(s.Routes)), RealmsOf(m.o.Config)
 	serviceOf := m.o.Traffic.ServiceOf
 	for i, from := range RetiredRoutes(s.Routes, s.Realms) {
 		list[i] = newSuccessor(m.o.Services, from, realms)

@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"github.com/kzfast/kzfast/internal/front"
-	"github.com/kzfast/kzfast/internal/gateway/reload/catalog"
 	wire "github.com/kzfast/kzfast/internal/gateway/reload/upgrade/gateway"
 	"github.com/kzfast/kzfast/internal/httpproto/origin"
 	"github.com/kzfast/kzfast/internal/session"
@@ -35,7 +34,7 @@ func (v *RuleChange) keepsLogins() bool {
 	if v.now.Realm == "" {
 		return true
 	}
-	return v.was.Equal(v.realm) && catalog.HasRoles(v.before.Roles, v.now.Roles)
+	return v.was.Equal(v.realm) && HasRoles(v.before.Roles, v.now.Roles)
 }
 
 // needsNewCertificate reports whether the route has begun to require a client certificate.
@@ -53,7 +52,7 @@ func (v *RuleChange) sameType() bool {
 
 // sameOrigins reports whether the origin policy is unchanged. It compares digests, so that empty and nil lists are equal.
 func (v *RuleChange) sameOrigins() bool {
-	return catalog.Digest(*v.before.Origins) == catalog.Digest(*v.now.Origins)
+	return Digest(*v.before.Origins) == Digest(*v.now.Origins)
 }
 
 // CheckSession returns why the new rules close the session k, or nil if it may stay.
@@ -136,12 +135,12 @@ func (v *RuleChange) checkUser(name string) *Cause {
 		return &UserDenied
 	case known != still || before.Password != now.Password:
 		return &LoginChanged
-	case catalog.HasRoles(now.Roles, v.now.Roles):
+	case HasRoles(now.Roles, v.now.Roles):
 		return nil
 	case v.realm.Files:
 		return &UserDenied
 		// Roles that are not in a user file came from a login server. They still suffice if no further role is required now.
-	case slices.Equal(before.Roles, now.Roles) && catalog.HasRoles(v.before.Roles, v.now.Roles):
+	case slices.Equal(before.Roles, now.Roles) && HasRoles(v.before.Roles, v.now.Roles):
 		return nil
 	}
 	return &LoginChanged

@@ -5,7 +5,6 @@ import (
 	"sync/atomic"
 
 	"github.com/kzfast/kzfast/internal/front"
-	"github.com/kzfast/kzfast/internal/gateway/reload/catalog"
 	wire "github.com/kzfast/kzfast/internal/gateway/reload/upgrade/gateway"
 	"github.com/kzfast/kzfast/internal/session"
 )
@@ -27,7 +26,7 @@ type closingRoute struct {
 	clients atomic.Int64
 }
 
-func newSuccessor(l *catalog.Catalog, from *RetiredRoute, realmsNow map[string]*wire.Realm) *successor {
+func newSuccessor(l *Catalog, from *RetiredRoute, realmsNow map[string]*wire.Realm) *successor {
 	s, r := &successor{from: from, closingRoutes: make(map[*Cause]*closingRoute)}, &from.route
 	now := l.ReplacementRoute(r)
 	if now == nil {
@@ -132,7 +131,7 @@ func countClosedClients(log *slog.Logger, list []*successor, closed map[string]i
 
 // adoptsSessions reports whether s can take over the open sessions of its predecessor. An HTTP service has none to take
 // over.
-func adoptsSessions(s *catalog.Service) bool {
+func adoptsSessions(s *Service) bool {
 	_, ok := s.Handler.(session.Continuer)
 	return ok || s.Handler == nil
 }

@@ -8,7 +8,7 @@ import (
 	"github.com/kzfast/kzfast/balance"
 	"github.com/kzfast/kzfast/conf"
 	"github.com/kzfast/kzfast/internal/reverse"
-	"github.com/kzfast/kzfast/internal/util/coalesce"
+	"github.com/kzfast/kzfast/internal/util/tasks"
 )
 
 // watchInterval is how often the adverts of other members are polled for their rendezvous.
@@ -17,7 +17,7 @@ const watchInterval = 250 * time.Millisecond
 // watch is the goroutine of an outer gateway. It republishes the member's advert when a name gains or loses its tunnels,
 // and keeps inner gateways informed of the other members.
 func (t *Tunnels) watch() {
-	tick := coalesce.AfterAligned(watchInterval)
+	tick := tasks.AfterAligned(watchInterval)
 	var advertised []bool
 	for {
 		changed := false // a change that was undone counts too: it may have been published meanwhile
@@ -27,7 +27,7 @@ func (t *Tunnels) watch() {
 		case <-t.changed:
 			changed = true
 		case <-tick:
-			tick = coalesce.AfterAligned(watchInterval)
+			tick = tasks.AfterAligned(watchInterval)
 			others := t.Members.Table.Meetings()
 			delete(others, t.Members.ID)
 			for _, o := range t.outers {

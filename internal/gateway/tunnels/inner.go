@@ -7,7 +7,7 @@ import (
 
 	"github.com/kzfast/kzfast/conf"
 	"github.com/kzfast/kzfast/engine"
-	"github.com/kzfast/kzfast/internal/gateway/backends/dial"
+	"github.com/kzfast/kzfast/internal/gateway/backends"
 	"github.com/kzfast/kzfast/internal/gateway/listeners/accept"
 	"github.com/kzfast/kzfast/internal/reverse"
 	"github.com/kzfast/kzfast/internal/session"
@@ -17,7 +17,7 @@ import (
 type inner struct {
 	*reverse.Inner // nil before Run
 	conf           *conf.Meeting
-	dialer         *dial.Rendezvous
+	dialer         *backends.Rendezvous
 	inlets         []*accept.Inlet        // one for each name, in the order of conf.Names
 	current        *atomic.Pointer[inner] // the running generation's inner; tunnels outlive a generation
 	started        bool                   // an earlier generation has already started the tunnels

@@ -9,7 +9,7 @@ import (
 	"github.com/kzfast/kzfast/internal/gateway/listeners/accept"
 	"github.com/kzfast/kzfast/internal/reverse"
 	"github.com/kzfast/kzfast/internal/session"
-	"github.com/kzfast/kzfast/internal/util/coalesce"
+	"github.com/kzfast/kzfast/internal/util/tasks"
 )
 
 // An outer is a rendezvous at which this gateway listens.
@@ -62,7 +62,7 @@ func (o *outer) run(t *Tunnels, e *engine.Engine, self reverse.Gateway) {
 	changed := t.changed // the tunnels outlive this generation
 	o.Outer = reverse.NewOuter(e, reverse.OuterOptions{
 		Self: self, URI: o.conf.Place.String(), Names: o.names, Inactivity: o.conf.Inactivity, Log: t.Log, Canonical: conf.ReverseName,
-		OnChange: func() { coalesce.Signal(changed) },
+		OnChange: func() { tasks.Signal(changed) },
 	})
 }
 

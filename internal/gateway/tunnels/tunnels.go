@@ -14,7 +14,7 @@ import (
 
 	"github.com/kzfast/kzfast/conf"
 	"github.com/kzfast/kzfast/engine"
-	"github.com/kzfast/kzfast/internal/gateway/backends/dial"
+	"github.com/kzfast/kzfast/internal/gateway/backends"
 	"github.com/kzfast/kzfast/internal/gateway/listeners/accept"
 	"github.com/kzfast/kzfast/internal/gateway/members"
 	"github.com/kzfast/kzfast/internal/reverse"
@@ -26,7 +26,7 @@ type Options struct {
 	Config    *conf.Config
 	Log       *slog.Logger
 	Tasks     *tasks.Group
-	Dial      *dial.Dialer
+	Dial      *backends.Dialer
 	Listeners *accept.Listeners
 	Members   *members.Members
 	Release   string

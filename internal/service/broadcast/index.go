@@ -12,7 +12,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/kzfast/kzfast/internal/service/position"
 	"github.com/kzfast/kzfast/internal/session"
 )
 
@@ -32,7 +31,7 @@ type feedIndex struct {
 
 	// mu guards the fields below. It is held while a burst is posted to the loops, so that all see the same order.
 	mu        sync.Mutex
-	track     *position.Track
+	track     *Track
 	next      uint64    // sequence number of the next message
 	retained  []span    // the bursts in the replay buffer
 	size      int       // their total size in bytes
@@ -76,7 +75,7 @@ func (r *feedIndex) restart() {
 
 // startTrack starts a new track at message first. at is in Unix ms.
 func (r *feedIndex) startTrack(first uint64, at int64) {
-	r.track = position.NewTrack(position.CursorOptions{Skew: r.o.Skew, Ignore: r.o.Ignore}, first, at)
+	r.track = NewTrack(CursorOptions{Skew: r.o.Skew, Ignore: r.o.Ignore}, first, at)
 }
 
 // assignIDs sets the positions of the messages in m. The caller holds mu.
@@ -124,7 +123,7 @@ func (r *feedIndex) idOf(number uint64) string {
 
 // A cursor is the position that a reconnecting client sends.
 type cursor struct {
-	id    position.Cursor
+	id    Cursor
 	name  string
 	count int    // messages received after id
 	hash  uint32 // hash of those messages
@@ -134,7 +133,7 @@ type cursor struct {
 func parseCursor(since []byte, now int64) (c cursor, ok bool) {
 	name, more, hasCount := strings.Cut(string(since), ".")
 	c.name = name
-	c.id, ok = position.ParseCursor([]byte(name), now)
+	c.id, ok = ParseCursor([]byte(name), now)
 	if !ok || !hasCount {
 		return c, ok
 	}
@@ -146,11 +145,11 @@ func parseCursor(since []byte, now int64) (c cursor, ok bool) {
 }
 
 // find returns the sequence number of the last message that the client received. read returns a buffered payload.
-func (r *feedIndex) find(c *cursor, now int64, read func(number uint64) ([]byte, bool)) (number uint64, v position.CursorVerdict) {
+func (r *feedIndex) find(c *cursor, now int64, read func(number uint64) ([]byte, bool)) (number uint64, v CursorVerdict) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	number, v = r.track.Find(c.id, now)
-	if v != position.Found || c.count == 0 {
+	if v != Found || c.count == 0 {
 		return number, v
 	}
 	h := fnv.New32a()
@@ -158,18 +157,18 @@ func (r *feedIndex) find(c *cursor, now int64, read func(number uint64) ([]byte,
 		p, ok := read(number + 1 + i)
 		if !ok {
 			if now <= c.id.At+2*r.o.Skew.Milliseconds() {
-				return 0, position.Waiting
+				return 0, Waiting
 			}
-			return 0, position.Gap
+			return 0, Gap
 		}
 		n := len(p)
 		_, _ = h.Write([]byte{byte(n >> 24), byte(n >> 16), byte(n >> 8), byte(n)})
 		_, _ = h.Write(p)
 	}
 	if h.Sum32() != c.hash {
-		return 0, position.Gap
+		return 0, Gap
 	}
-	return number + uint64(c.count), position.Found
+	return number + uint64(c.count), Found
 }
 
 // String is the inverse of parseCursor.

@@ -4,7 +4,6 @@ import (
 	"sort"
 	"time"
 
-	"github.com/kzfast/kzfast/internal/service/position"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/util/runclock"
 )
@@ -57,10 +56,10 @@ func (s *subscriber) seek(deadline time.Time) {
 	c, now := s.cursor, time.Now()
 	n, v := s.service().index.find(c, now.UnixMilli(), s.h.payload)
 	switch {
-	case v == position.Found && n < s.h.nextSeq:
+	case v == Found && n < s.h.nextSeq:
 		s.endSeek()
 		s.replay(n, c)
-	case v != position.Gap && runclock.Until(deadline) > 0:
+	case v != Gap && runclock.Until(deadline) > 0:
 		s.h.from.w.Loop.After(seekInterval, func() { s.seek(deadline) })
 	default:
 		s.endSeek()

@@ -8,7 +8,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/kzfast/kzfast/internal/service/download"
-	"github.com/kzfast/kzfast/internal/util/memfile"
+	"github.com/kzfast/kzfast/internal/util/fileutil"
 )
 
 // sendfile needs a file descriptor, so the cache holds one for each of a few popular files, for at most maxAge:
@@ -42,7 +42,7 @@ func descriptorLimit() int32 {
 
 // A descriptor is the open file from which a cache entry is sent with sendfile.
 type descriptor struct {
-	file   io.Closer // file is a memfile.MemFile or a *download.Shared.
+	file   io.Closer // file is a fileutil.MemFile or a *download.Shared.
 	bytes  int64     // bytes is how much of the cache's size the file uses.
 	expiry *time.Timer
 }
@@ -72,7 +72,7 @@ func (m *Memory) addMemoryFile(k *cacheEntry) {
 	if k.descriptor.Load() != nil || !m.hasDescriptors() || m.inFiles.Load()+k.size > m.limit/memoryFileShare || !m.makeRoom(k.size) {
 		return
 	}
-	if file, err := memfile.NewMemFile(k.content); err == nil {
+	if file, err := fileutil.NewMemFile(k.content); err == nil {
 		m.hold(k, file, k.size)
 	}
 }
@@ -107,7 +107,7 @@ func (m *Memory) release(d *descriptor) {
 // holds a reference to k.
 func (k *cacheEntry) memoryFile() int {
 	if d := k.descriptor.Load(); d != nil {
-		return int(d.file.(memfile.MemFile))
+		return int(d.file.(fileutil.MemFile))
 	}
 	return -1
 }

@@ -19,9 +19,9 @@ import (
 	"net/url"
 
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
+	"github.com/kzfast/kzfast/internal/pacing"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/session/loophttp"
-	"github.com/kzfast/kzfast/internal/util/overload"
 )
 
 // Options configure a [Adapter].
@@ -45,14 +45,14 @@ type Options struct {
 type Adapter struct {
 	handler http.Handler
 	options Options
-	slots   *overload.Semaphore // enforces MaxConcurrent; nil without a limit
+	slots   *pacing.Semaphore // enforces MaxConcurrent; nil without a limit
 }
 
 // New returns a Site that serves requests with h.
 func New(h http.Handler, o Options) *Adapter {
 	s := &Adapter{handler: h, options: o}
 	if o.MaxConcurrent > 0 {
-		s.slots = overload.NewPatientSemaphore(o.MaxConcurrent)
+		s.slots = pacing.NewPatientSemaphore(o.MaxConcurrent)
 	}
 	return s
 }

@@ -9,8 +9,8 @@ import (
 
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/session/loophttp"
-	"github.com/kzfast/kzfast/internal/util/coalesce"
 	"github.com/kzfast/kzfast/internal/util/runclock"
+	"github.com/kzfast/kzfast/internal/util/tasks"
 )
 
 const (
@@ -54,7 +54,7 @@ func (b *body) add(p []byte, whole bool) (pause bool) {
 	return pause
 }
 
-func (b *body) wake() { coalesce.Signal(b.arrived) }
+func (b *body) wake() { tasks.Signal(b.arrived) }
 
 func (b *body) setDeadline(t time.Time) {
 	b.mu.Lock()

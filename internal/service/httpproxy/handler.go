@@ -30,8 +30,8 @@ import (
 	"github.com/kzfast/kzfast/internal/httpproto/headers"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/session/mode"
+	"github.com/kzfast/kzfast/internal/transport"
 	"github.com/kzfast/kzfast/internal/upstream"
-	"github.com/kzfast/kzfast/internal/util/idle"
 	"github.com/kzfast/kzfast/internal/util/throttle"
 )
 
@@ -150,12 +150,12 @@ type Options struct {
 type Handler struct {
 	o          Options
 	via        string
-	injected   *headers.Forwarding // injected has the headers that use-forwarded inject adds, minus those that Options.Request overrides.
-	special    headers.NameFilter  // special matches the request headers that need processing; see specialNames.
-	pools      []*idlePool         // pools is indexed by event loop; see poolOf.
-	idleBudget *idle.IdleBudget    // idleBudget enforces Options.KeepAliveConnections. It is nil if that is 0.
-	backends   []backend           // backends is indexed like Options.Targets.
-	accepts    []*acceptHandler    // There is one for each accept URI.
+	injected   *headers.Forwarding   // injected has the headers that use-forwarded inject adds, minus those that Options.Request overrides.
+	special    headers.NameFilter    // special matches the request headers that need processing; see specialNames.
+	pools      []*idlePool           // pools is indexed by event loop; see poolOf.
+	idleBudget *transport.IdleBudget // idleBudget enforces Options.KeepAliveConnections. It is nil if that is 0.
+	backends   []backend             // backends is indexed like Options.Targets.
+	accepts    []*acceptHandler      // There is one for each accept URI.
 	upstreams  *upstream.Pool
 	logs       throttle.Throttle
 }

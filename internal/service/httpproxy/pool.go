@@ -7,9 +7,9 @@ import (
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/session/loophttp"
+	"github.com/kzfast/kzfast/internal/transport"
 	"github.com/kzfast/kzfast/internal/upstream"
 	"github.com/kzfast/kzfast/internal/upstream/h2client"
-	"github.com/kzfast/kzfast/internal/util/idle"
 	"github.com/kzfast/kzfast/internal/util/monotonic"
 )
 
@@ -17,7 +17,7 @@ import (
 // interface.
 type Resources interface {
 	// IdleBudget returns the process-wide limit on idle connections. The implementation enforces it.
-	IdleBudget() *idle.IdleBudget
+	IdleBudget() *transport.IdleBudget
 	// ReserveTimeWait reports whether there are enough local ports to close a connection to addr gracefully, which
 	// leaves it in TIME_WAIT.
 	ReserveTimeWait(addr netip.AddrPort) bool
@@ -66,7 +66,7 @@ type poolEntry struct {
 	stack            *idleStack
 	isIdle           bool
 	older, newer     *connection
-	process, service idle.IdleEntry
+	process, service transport.IdleEntry
 	reserved         bool // The connection counts against Options.KeepAlivePerAddress.
 }
 
@@ -80,12 +80,12 @@ const freshTime = time.Second
 const surplusTime = 800 * time.Millisecond
 
 // newServiceBudget returns the budget for o.KeepAliveConnections, or nil if that sets no limit.
-func newServiceBudget(o *Options) *idle.IdleBudget {
+func newServiceBudget(o *Options) *transport.IdleBudget {
 	if o.KeepAliveConnections == 0 {
 		return nil
 	}
 	post := func(loop int, task func()) bool { return o.Workers()[loop].Loop.Post(task) }
-	return idle.NewIdleBudget(max(o.Loops, 1), post, func(int) int { return o.KeepAliveConnections })
+	return transport.NewIdleBudget(max(o.Loops, 1), post, func(int) int { return o.KeepAliveConnections })
 }
 
 // take selects a backend for the request, and returns a connection to it: an idle one, or one that has yet to be
@@ -256,7 +256,7 @@ func (e *poolEntry) unlink() {
 
 // closeIdle closes the idle connections to the endpoints that match, some in each turn of the loop.
 func (p *idlePool) closeIdle(matches func(*upstream.Endpoint) bool) {
-	left := idle.IdleClosesPerTurn
+	left := transport.IdleClosesPerTurn
 	for key, s := range p.stacks {
 		for c := s.newest; c != nil && matches(key.endpoint); c = s.newest {
 			c.Evict()
@@ -274,7 +274,7 @@ func (p *idlePool) empty() {
 	p.closeIdle(func(*upstream.Endpoint) bool { return true })
 }
 
-// Evict implements [idle.IdleConn]. It closes the idle connection, whose file descriptor is freed at the end of the loop's
+// Evict implements [transport.IdleConn]. It closes the idle connection, whose file descriptor is freed at the end of the loop's
 // turn.
 func (c *connection) Evict() {
 	if c.h.o.Resources().ReserveTimeWait(c.lease.Endpoint().Addr) {

@@ -10,7 +10,7 @@ import (
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/session/websocket"
-	"github.com/kzfast/kzfast/internal/transport/dialinfo"
+	"github.com/kzfast/kzfast/internal/transport"
 	"github.com/kzfast/kzfast/internal/upstream"
 	"github.com/kzfast/kzfast/wsproto"
 )
@@ -31,7 +31,7 @@ func (s *Service) openPool() *upstream.Pool {
 	if s.ownsPool() {
 		var backends []*upstream.Backend
 		for _, t := range s.o.Targets {
-			backends = append(backends, &upstream.Backend{URI: t.URI, Addrs: t.Addrs, Probe: t.Probe, Datagrams: dialinfo.CarriesDatagrams(t.Path)})
+			backends = append(backends, &upstream.Backend{URI: t.URI, Addrs: t.Addrs, Probe: t.Probe, Datagrams: transport.CarriesDatagrams(t.Path)})
 		}
 		o := s.o.Upstream
 		o.State, o.Owner = s.upstream, s

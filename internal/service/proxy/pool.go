@@ -6,7 +6,7 @@ import (
 
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/session/mode"
-	"github.com/kzfast/kzfast/internal/transport/dialinfo"
+	"github.com/kzfast/kzfast/internal/transport"
 	"github.com/kzfast/kzfast/internal/upstream"
 	"github.com/kzfast/kzfast/wsproto"
 )
@@ -66,7 +66,7 @@ func (s *Service) share(loop int) int {
 // prepares reports whether s should keep pre-opened backend connections in q.
 func (s *Service) prepares(q *pool) bool {
 	first := &s.o.Targets[0]
-	return s.o.Strategy == mode.Prepared && first.WebSocket == nil && !dialinfo.CarriesDatagrams(first.Path) && !q.stopped && s.active.Load() == s
+	return s.o.Strategy == mode.Prepared && first.WebSocket == nil && !transport.CarriesDatagrams(first.Path) && !q.stopped && s.active.Load() == s
 }
 
 func (s *Service) refill(w *session.Worker) {

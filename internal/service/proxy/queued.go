@@ -3,8 +3,8 @@ package proxy
 import (
 	"time"
 
+	"github.com/kzfast/kzfast/internal/pacing"
 	"github.com/kzfast/kzfast/internal/session"
-	"github.com/kzfast/kzfast/internal/util/overload"
 	"github.com/kzfast/kzfast/wsproto"
 )
 
@@ -56,7 +56,7 @@ func (p *pair) noteClosed() {
 	if p.awaitsReset() { // Writing the reply has run into the client's reset.
 		p.lease.Admission().RecordWastedReply()
 	}
-	if p.early != nil && p.isQueuedStream() && !p.hasGivenUp && p.silence() >= overload.MaxQueueDelay {
+	if p.early != nil && p.isQueuedStream() && !p.hasGivenUp && p.silence() >= pacing.MaxQueueDelay {
 		p.hasGivenUp = p.lease.Admission().ClientClosed()
 	}
 }

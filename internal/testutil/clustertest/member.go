@@ -8,7 +8,7 @@ import (
 	"github.com/kzfast/kzfast/balance"
 	"github.com/kzfast/kzfast/conf"
 	"github.com/kzfast/kzfast/internal/admin/record"
-	"github.com/kzfast/kzfast/internal/gateway/backends/dial"
+	"github.com/kzfast/kzfast/internal/gateway/backends"
 	"github.com/kzfast/kzfast/internal/gateway/members"
 	"github.com/kzfast/kzfast/internal/gateway/operators/report"
 	"github.com/kzfast/kzfast/internal/testutil/memnet"
@@ -79,7 +79,7 @@ func (m *Member) options() members.Options {
 	return members.Options{
 		Config: &conf.Config{Cluster: m.Settings}, Transport: m.Endpoint, Tasks: group, Lifetime: group,
 		Log: log, Report: &report.Reporter{Log: log, Journal: new(record.Journal)}, Panics: &panics.Catcher{Logger: log},
-		Dialer: &dial.Dialer{Log: log, Tasks: group, Names: new(resolver.Resolver)}, Verify: func(string) {},
+		Dialer: &backends.Dialer{Log: log, Tasks: group, Names: new(resolver.Resolver)}, Verify: func(string) {},
 	}
 }
 

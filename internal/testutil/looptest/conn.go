@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/internal/transport"
-	"github.com/kzfast/kzfast/internal/transport/dialinfo"
 )
 
 // A Handler receives the events of a [Conn].
@@ -18,7 +17,7 @@ type Handler = transport.Handler
 type Conn struct {
 	transport.Defaults
 	Remote    netip.AddrPort
-	Dialed    dialinfo.DialInfo // zero for one that was accepted
+	Dialed    transport.DialInfo // zero for one that was accepted
 	Handler   Handler
 	Out       bytes.Buffer // what was written
 	HighWater int          // bytes in Out above which Over is true; 0 for none

@@ -11,7 +11,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/kzfast/kzfast/internal/transport/dialinfo"
+	"github.com/kzfast/kzfast/internal/transport"
 )
 
 // A Loop is a session.Loop; T is session.Transport.
@@ -67,7 +67,7 @@ func (l *Loop[T]) After(d time.Duration, fn func()) (stop func()) {
 
 // Dial adds a connection to Dials; the test ends the dial by its Connect or
 // Refuse.
-func (l *Loop[T]) Dial(to dialinfo.DialInfo, open func(T) Handler) {
+func (l *Loop[T]) Dial(to transport.DialInfo, open func(T) Handler) {
 	c := &Conn{Remote: to.Addr, Dialed: to, Dialling: true}
 	c.Write(to.Preamble)
 	l.Dials = append(l.Dials, c)

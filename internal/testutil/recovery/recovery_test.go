@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/kzfast/kzfast/internal/util/overload"
+	"github.com/kzfast/kzfast/internal/pacing"
 )
 
 func unprotected(_ *testing.T, server *Server) Attempt {
@@ -32,7 +32,7 @@ func oldestFirst(_ *testing.T, server *Server) Attempt {
 }
 
 func newestFirst(_ *testing.T, server *Server) Attempt {
-	slots := overload.NewSemaphore(2)
+	slots := pacing.NewSemaphore(2)
 	return func(ctx context.Context) bool {
 		if slots.Acquire(ctx) != nil {
 			return false

@@ -5,7 +5,7 @@ import (
 	"math"
 	"path/filepath"
 
-	"github.com/kzfast/kzfast/internal/util/pseudofile"
+	"github.com/kzfast/kzfast/internal/util/fileutil"
 )
 
 // A CPU reads the CPU controller of this process's cgroups. It is safe for any goroutine.
@@ -40,7 +40,7 @@ func (c CPU) Quota() float64 {
 
 // scan parses the numbers at the start of a file. Numbers that the file lacks are left unchanged.
 func scan(dir, name string, numbers ...any) {
-	if text, err := pseudofile.ReadPseudo(filepath.Join(dir, name), make([]byte, 64)); err == nil {
+	if text, err := fileutil.ReadPseudo(filepath.Join(dir, name), make([]byte, 64)); err == nil {
 		_, _ = fmt.Sscan(string(text), numbers...)
 	}
 }

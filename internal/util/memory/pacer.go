@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/kzfast/kzfast/internal/util/coalesce"
+	"github.com/kzfast/kzfast/internal/util/tasks"
 )
 
 const (
@@ -45,7 +45,7 @@ func (p *Pacer) CountHandshake() {
 	if p.handshakes.Add(1)%stormHandshakes != 0 {
 		return
 	}
-	coalesce.Signal(p.batches)
+	tasks.Signal(p.batches)
 }
 
 // Run raises GOGC during storms until done is closed. After each it restores calmPercent, and returns the garbage

@@ -6,7 +6,7 @@ import (
 	"io/fs"
 	"strconv"
 
-	"github.com/kzfast/kzfast/internal/util/pseudofile"
+	"github.com/kzfast/kzfast/internal/util/fileutil"
 )
 
 // A reader reads the kernel's small text files into one reused buffer, since they are polled for the life of the
@@ -18,7 +18,7 @@ type reader struct {
 // read returns the start of a file, valid until the next call. A file that is missing or hidden is
 // empty: which files exist depends on the kernel's version and options.
 func (r *reader) read(path string) ([]byte, error) {
-	text, err := pseudofile.ReadPseudo(path, r.buf[:])
+	text, err := fileutil.ReadPseudo(path, r.buf[:])
 	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, fs.ErrPermission) {
 		return nil, nil
 	}

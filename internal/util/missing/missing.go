@@ -14,7 +14,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/kzfast/kzfast/internal/util/backoff"
 	"github.com/kzfast/kzfast/internal/util/tasks"
 )
 
@@ -96,7 +95,7 @@ func (s *Resources) retry(ctx context.Context, p *pending, attempted chan<- stru
 	}
 	close(attempted)
 	for n := 0; err != nil; n++ {
-		tasks.Pause(ctx, backoff.Backoff(firstDelay, maxDelay, n))
+		tasks.Pause(ctx, tasks.Backoff(firstDelay, maxDelay, n))
 		if ctx.Err() != nil {
 			s.remove(p)
 			return

@@ -21,7 +21,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/kzfast/kzfast/internal/util/coalesce"
+	"github.com/kzfast/kzfast/internal/util/tasks"
 )
 
 const (
@@ -49,7 +49,7 @@ func Watch(ctx context.Context) {
 	latest.CompareAndSwap(nil, &reading{at: time.Now()})
 	for {
 		select {
-		case <-coalesce.AfterAligned(watchPeriod):
+		case <-tasks.AfterAligned(watchPeriod):
 			read()
 		case <-ctx.Done():
 			return

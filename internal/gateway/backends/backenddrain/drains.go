@@ -20,7 +20,6 @@ import (
 	"github.com/kzfast/kzfast/cluster"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/upstream"
-	"github.com/kzfast/kzfast/internal/util/coalesce"
 	"github.com/kzfast/kzfast/internal/util/panics"
 	"github.com/kzfast/kzfast/internal/util/tasks"
 )
@@ -95,7 +94,7 @@ func (d *Drains) Start() {
 // HandleEvent applies at once the drains of a member that joins, or returns after a partition.
 func (d *Drains) HandleEvent(e cluster.Event) {
 	if e.Kind == cluster.Changed {
-		coalesce.Signal(d.wake)
+		tasks.Signal(d.wake)
 	}
 }
 
@@ -107,7 +106,7 @@ func (d *Drains) watch() {
 		case <-d.o.Tasks.Ctx.Done():
 			return
 		case <-d.wake:
-		case <-coalesce.AfterAligned(watchInterval):
+		case <-tasks.AfterAligned(watchInterval):
 		}
 		_ = d.o.Panics.Run("backend drains", func() error {
 			d.mu.Lock()

@@ -14,10 +14,10 @@ import (
 	"github.com/kzfast/kzfast/engine"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/snapshot/inherit"
+	"github.com/kzfast/kzfast/internal/transport"
 	"github.com/kzfast/kzfast/internal/upstream"
 	"github.com/kzfast/kzfast/internal/upstream/dialer"
 	"github.com/kzfast/kzfast/internal/util/runclock"
-	"github.com/kzfast/kzfast/internal/util/splice"
 	"github.com/kzfast/kzfast/internal/util/tasks"
 )
 
@@ -88,7 +88,7 @@ type link struct {
 func (r *Relays) newLink(loop *engine.Loop) *link {
 	k := &link{relays: r, loop: loop, ended: func() {}}
 	k.member.link, k.backend.link = k, k
-	splice.Splice(&k.member.SpliceEnd, &k.backend.SpliceEnd)
+	transport.Splice(&k.member.SpliceEnd, &k.backend.SpliceEnd)
 	return k
 }
 
@@ -167,7 +167,7 @@ func (k *link) release() {
 
 // A memberEnd handles the connection from the other member.
 type memberEnd struct {
-	splice.SpliceEnd
+	transport.SpliceEnd
 	link *link
 }
 
@@ -212,7 +212,7 @@ func (e *memberEnd) Closed(err error) {
 
 // A backendEnd handles the connection to the backend.
 type backendEnd struct {
-	splice.SpliceEnd
+	transport.SpliceEnd
 	link *link
 }
 

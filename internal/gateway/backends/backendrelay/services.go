@@ -17,7 +17,7 @@ import (
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/upstream"
 	"github.com/kzfast/kzfast/internal/upstream/dialer"
-	"github.com/kzfast/kzfast/internal/util/coalesce"
+	"github.com/kzfast/kzfast/internal/util/tasks"
 )
 
 // Relays is the process's state for relaying backend connections, both through other members and for them. Its methods
@@ -48,7 +48,7 @@ func (r *Relays) ReadOffers(c *cluster.Cluster) {
 	r.directory.update(c)
 }
 
-func (r *Relays) wake() { coalesce.Signal(r.wakeup) }
+func (r *Relays) wake() { tasks.Signal(r.wakeup) }
 
 // Services are the services of one generation that have kz:connect.relay.
 type Services struct {
@@ -188,7 +188,7 @@ func (all *Services) Run(ctx context.Context, c *cluster.Cluster, republish func
 		select {
 		case <-ctx.Done():
 		case <-all.relays.wakeup:
-		case <-coalesce.AfterAligned(time.Second):
+		case <-tasks.AfterAligned(time.Second):
 		}
 	}
 }

@@ -6,14 +6,13 @@ import (
 	"github.com/kzfast/kzfast/internal/front"
 	"github.com/kzfast/kzfast/internal/front/resolve"
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
-	"github.com/kzfast/kzfast/internal/httpproto/readings"
 )
 
 // acceptPaths maps each accept path of a port, regardless of host, to its most normalized form; see
-// [readings.AppendLoosest].
+// [AppendLoosest].
 type acceptPaths map[string]string
 
-func (a acceptPaths) add(path string) { a[path] = string(readings.AppendLoosest(nil, []byte(path))) }
+func (a acceptPaths) add(path string) { a[path] = string(AppendLoosest(nil, []byte(path))) }
 
 // confines implements [resolve.Routes].Confines. Dot segments can turn a path into any path below its fixed prefix. So
 // that prefix must lie within the route own, and no other route may cover anything below the prefix.
@@ -22,7 +21,7 @@ func (p *port) confines(own *front.Route, authority, path []byte) bool {
 	if !ok || !below(prefix, strings.TrimSuffix(own.Path, "/")) {
 		return false
 	}
-	reach, ownLength := readings.AppendLoosest(nil, prefix), len(p.paths[own.Path])
+	reach, ownLength := AppendLoosest(nil, prefix), len(p.paths[own.Path])
 	for other, loosest := range p.paths {
 		if other != own.Path && len(loosest) >= ownLength && overlaps(reach, loosest) && p.isBound(authority, other) {
 			return false

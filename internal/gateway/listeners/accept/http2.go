@@ -13,7 +13,6 @@ import (
 	"github.com/kzfast/kzfast/internal/front/h2server"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/transport"
-	"github.com/kzfast/kzfast/internal/util/splice"
 	"github.com/kzfast/kzfast/internal/util/throttle"
 )
 
@@ -130,8 +129,8 @@ func (s stream) Move(*engine.Loop, []byte) { s.Abort() }
 
 // pair splices s to one end of a new socket pair, and returns the other end.
 func (s stream) pair() (accepted, error) {
-	b := &streamSplice{stream: splice.SpliceEnd{Conn: s.Stream, Framed: true}}
-	splice.Splice(&b.stream, &b.SpliceEnd)
+	b := &streamSplice{stream: transport.SpliceEnd{Conn: s.Stream, Framed: true}}
+	transport.Splice(&b.stream, &b.SpliceEnd)
 	other, err := s.Loop().Pair(b.open)
 	if err != nil {
 		return nil, err
@@ -144,8 +143,8 @@ func (s stream) pair() (accepted, error) {
 
 // A streamSplice splices a stream to a socket on its loop, and is the handler of the socket.
 type streamSplice struct {
-	splice.SpliceEnd
-	stream splice.SpliceEnd
+	transport.SpliceEnd
+	stream transport.SpliceEnd
 }
 
 func (b *streamSplice) open(c *engine.Conn) engine.Handler {

@@ -9,7 +9,6 @@ import (
 	"github.com/kzfast/kzfast/conf"
 	"github.com/kzfast/kzfast/internal/front"
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
-	"github.com/kzfast/kzfast/internal/httpproto/readings"
 )
 
 // An Index answers queries about how an accept relates to the other accepts of its configuration, without scanning them
@@ -57,7 +56,7 @@ func siblingKeyOf(s *conf.Service, u conf.URI) siblingKey {
 
 type looseAccept struct {
 	*conf.Accept
-	path string // see readings.AppendLoosest
+	path string // see AppendLoosest
 }
 
 // NewIndex indexes the accepts of cfg.
@@ -67,7 +66,7 @@ func NewIndex(cfg *conf.Config) *Index {
 	for _, s := range cfg.Services {
 		for _, a := range slices.Backward(s.Accepts) { // the first sibling wins
 			x.addNeighbor(a.URI)
-			x.byLoosest = append(x.byLoosest, looseAccept{a, string(readings.AppendLoosest(nil, []byte(a.URI.Path)))})
+			x.byLoosest = append(x.byLoosest, looseAccept{a, string(AppendLoosest(nil, []byte(a.URI.Path)))})
 			if len(s.Accepts) > 1 && a.URI.Secure() && !a.URI.Anywhere() && !a.URI.IsWildcard() {
 				x.secure[siblingKeyOf(s, a.URI)] = a
 			}
@@ -125,9 +124,9 @@ func (x *Index) Sibling(s *conf.Service, a *conf.Accept) string {
 }
 
 // pathsBelow returns the paths of the accepts that lie below u, relative to u and normalized by
-// [readings.AppendLoosest].
+// [AppendLoosest].
 func (x *Index) pathsBelow(u conf.URI) (paths []string) {
-	own := string(readings.AppendLoosest(nil, []byte(u.Path)))
+	own := string(AppendLoosest(nil, []byte(u.Path)))
 	prefix := own + "/"
 	first, _ := slices.BinarySearchFunc(x.byLoosest, prefix, func(a looseAccept, path string) int { return strings.Compare(a.path, path) })
 	for _, a := range x.byLoosest[first:] {

@@ -13,7 +13,6 @@ import (
 	"github.com/kzfast/kzfast/internal/front"
 	"github.com/kzfast/kzfast/internal/front/resolve"
 	"github.com/kzfast/kzfast/internal/httpproto/origin"
-	"github.com/kzfast/kzfast/internal/httpproto/readings"
 )
 
 func oneOf[T any](rng *rand.Rand, list ...T) T { return list[rng.IntN(len(list))] }
@@ -58,7 +57,7 @@ func TestPathLookupAgreesWithAScan(t *testing.T) {
 			isInDoubt := regexp.MustCompile(`;[^/]*[?#\\]`).Match(path) // it has further readings
 			for _, c := range claimants {
 				search := ownerSearch{routes: r, authority: []byte("h"), path: path, kind: kind, own: route}
-				literal, loosest, own := r.named["h"].bySlashes(path, kind, route), readings.AppendLoosest(nil, path), string(readings.AppendLoosest(nil, []byte(c.path)))
+				literal, loosest, own := r.named["h"].bySlashes(path, kind, route), AppendLoosest(nil, path), string(AppendLoosest(nil, []byte(c.path)))
 				isKept := search.keepsPath(r.named["h"], route)
 				if isKept && !bytes.ContainsAny(path[len(route.Path):], `/\`) {
 					literal = route
@@ -108,7 +107,7 @@ func TestIndexAgreesWithAScan(t *testing.T) {
 		}
 		x := NewIndex(&conf.Config{Services: []*conf.Service{s}})
 		for _, a := range s.Accepts {
-			location, own := randomPath(rng, 4)+oneOf(rng, "", "?a", "#a"), string(readings.AppendLoosest(nil, []byte(a.URI.Path)))
+			location, own := randomPath(rng, 4)+oneOf(rng, "", "?a", "#a"), string(AppendLoosest(nil, []byte(a.URI.Path)))
 			misses := func(path string) bool {
 				rest, ok := strings.CutPrefix(location, strings.TrimSuffix(path, "/"))
 				return !ok || rest != "" && !strings.ContainsAny(rest[:1], "/?#")
@@ -122,7 +121,7 @@ func TestIndexAgreesWithAScan(t *testing.T) {
 				if (u.Port == 8000) == (a.URI.Port == 8000) && u.Path != a.URI.Path && !misses(u.Path) {
 					neighbors = append(neighbors, u.Path)
 				}
-				if path := readings.AppendLoosest(nil, []byte(u.Path)); u.Port == a.URI.Port && len(path) > len(own) && below(path, own) {
+				if path := AppendLoosest(nil, []byte(u.Path)); u.Port == a.URI.Port && len(path) > len(own) && below(path, own) {
 					nested = append(nested, string(path[len(own):]))
 				}
 			}

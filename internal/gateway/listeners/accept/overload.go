@@ -7,7 +7,7 @@ import (
 	"github.com/kzfast/kzfast/internal/admin/api"
 	"github.com/kzfast/kzfast/internal/admin/metrics"
 	"github.com/kzfast/kzfast/internal/gateway/operators/report"
-	"github.com/kzfast/kzfast/internal/util/overload"
+	"github.com/kzfast/kzfast/internal/pacing"
 )
 
 // measureQueue emits the state of a TLS socket's handshake queue.
@@ -27,11 +27,11 @@ func OverloadAlarms(ls *Listeners, now time.Time) (list []api.Trouble) {
 			continue
 		}
 		q := k.shaker.Queue()
-		if q.Delay < overload.MaxQueueDelay {
+		if q.Delay < pacing.MaxQueueDelay {
 			continue
 		}
 		at := report.Address(k.addr)
-		list = append(list, api.Trouble{Lasts: overload.QueueAlarmDelay, Alarm: api.Alarm{
+		list = append(list, api.Trouble{Lasts: pacing.QueueAlarmDelay, Alarm: api.Alarm{
 			Name: "tls_overloaded", Severity: api.Warning, About: at, Since: now.Add(-q.Delay),
 			Text:   fmt.Sprintf("TLS handshakes arrive at %s faster than this member can process them: %d are waiting, and the newest are served first", at, q.Waiting),
 			Remedy: "add CPUs, memory or members; use an ECDSA certificate instead of RSA; give the cluster a <kz:key-file> so that clients resume their sessions at any member",

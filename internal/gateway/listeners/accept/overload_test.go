@@ -13,8 +13,8 @@ import (
 
 	"github.com/kzfast/kzfast/engine"
 	"github.com/kzfast/kzfast/internal/admin/metrics"
+	"github.com/kzfast/kzfast/internal/pacing"
 	"github.com/kzfast/kzfast/internal/testutil/testkit"
-	"github.com/kzfast/kzfast/internal/util/overload"
 )
 
 // queueSamples are emitted values, by the metric's name and the labels after the listener.
@@ -64,7 +64,7 @@ func TestOverloadedListenerRaisesAnAlarm(t *testing.T) {
 		troubles := OverloadAlarms(ls, time.Now())
 		return sample(metrics.TLSQueueLength.Name) == 2 && len(troubles) == 1 && troubles[0].Name == "tls_overloaded"
 	})
-	if delay := sample(metrics.TLSQueueDelay.Name); delay < overload.MaxQueueDelay.Seconds() {
+	if delay := sample(metrics.TLSQueueDelay.Name); delay < pacing.MaxQueueDelay.Seconds() {
 		t.Errorf("the oldest handshake has waited %v s, yet the alarm is raised", delay)
 	}
 	leave()

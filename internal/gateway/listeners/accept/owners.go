@@ -13,7 +13,6 @@ import (
 	"github.com/kzfast/kzfast/internal/front/resolve"
 	"github.com/kzfast/kzfast/internal/httpproto/headers"
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
-	"github.com/kzfast/kzfast/internal/httpproto/readings"
 	"github.com/kzfast/kzfast/internal/session/mode"
 )
 
@@ -94,7 +93,7 @@ func restrictsClients(r *front.Route) bool {
 
 func depthOf(path []byte) int {
 	var buf [128]byte
-	return bytes.Count(readings.AppendLoosest(buf[:0], path), []byte{'/'})
+	return bytes.Count(AppendLoosest(buf[:0], path), []byte{'/'})
 }
 
 // An ownerSearch collects the owners of one path.
@@ -232,7 +231,7 @@ func (s *ownerSearch) searchBelow(h *host, literal *front.Route) (ok bool) {
 			literal = outer
 		}
 	}
-	return h.claimants.IsEmpty() || h.claimants.Walk(s.path, func(all []claimant, last readings.PathSegment, rest []byte) bool {
+	return h.claimants.IsEmpty() || h.claimants.Walk(s.path, func(all []claimant, last PathSegment, rest []byte) bool {
 		for i := range all {
 			c := &all[i]
 			if !slices.Contains(s.owners[s.first:], c.route) && s.isClaimedBy(c, literal, rest) && !s.addClaimant(h, c, last, rest) {
@@ -295,7 +294,7 @@ func (s *ownerSearch) isClaimedBy(c *claimant, literal *front.Route, rest []byte
 // addClaimant adds the route of c as an owner. If every interpretation that matches c also matches a deeper accept that
 // restricts its clients, that accept may be added instead. An unrestricted deeper accept is an exception only for the
 // exact spelling of its path.
-func (s *ownerSearch) addClaimant(h *host, c *claimant, last readings.PathSegment, rest []byte) (ok bool) {
+func (s *ownerSearch) addClaimant(h *host, c *claimant, last PathSegment, rest []byte) (ok bool) {
 	if last.IsAmbiguous || last.EndsPath {
 		return s.add(c.route)
 	}

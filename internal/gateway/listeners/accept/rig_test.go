@@ -27,8 +27,8 @@ import (
 	"github.com/kzfast/kzfast/internal/session/mode"
 	"github.com/kzfast/kzfast/internal/session/resume"
 	"github.com/kzfast/kzfast/internal/testutil/looptest"
+	"github.com/kzfast/kzfast/internal/transport"
 	"github.com/kzfast/kzfast/internal/upstream"
-	"github.com/kzfast/kzfast/internal/util/idle"
 	"github.com/kzfast/kzfast/wsproto"
 )
 
@@ -112,7 +112,7 @@ func (r *rig) addRoutes(dir string) {
 func (r *rig) addProxy(path string, route *front.Route, o httpproxy.Options) {
 	o.Targets = []httpproxy.Target{{Connect: &url.URL{Scheme: "http", Host: "backend", Path: "/"}, Addrs: looptest.Addrs("192.0.2.1:80")}}
 	o.KeepAliveTimeout = time.Minute
-	resources := plenty{idle.NewIdleBudget(1, func(int, func()) bool { return false }, func(int) int { return 100 })}
+	resources := plenty{transport.NewIdleBudget(1, func(int, func()) bool { return false }, func(int) int { return 100 })}
 	o.Resources = func() httpproxy.Resources { return resources }
 	h := httpproxy.New(o)
 	r.t.Cleanup(h.Stop)
@@ -141,9 +141,9 @@ func siteDir(t testing.TB) string {
 }
 
 // plenty is a process that lacks nothing.
-type plenty struct{ idle *idle.IdleBudget }
+type plenty struct{ idle *transport.IdleBudget }
 
-func (p plenty) IdleBudget() *idle.IdleBudget      { return p.idle }
+func (p plenty) IdleBudget() *transport.IdleBudget { return p.idle }
 func (plenty) ReserveTimeWait(netip.AddrPort) bool { return true }
 func (plenty) ReserveBytes(int)                    {}
 func (plenty) QueuedBytes() (used, limit int64)    { return 0, 1 << 30 }

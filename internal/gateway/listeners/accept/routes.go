@@ -8,7 +8,6 @@ import (
 	"github.com/kzfast/kzfast/internal/front"
 	"github.com/kzfast/kzfast/internal/front/resolve"
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
-	"github.com/kzfast/kzfast/internal/httpproto/readings"
 )
 
 // routes is the routing table of one socket (config.md §6.3). It is immutable once built.
@@ -34,7 +33,7 @@ type routes struct {
 // A host holds the routes that are bound under one authority.
 type host struct {
 	bindings      pathTable[binding]
-	claimants     readings.PathTree[claimant]
+	claimants     PathTree[claimant]
 	rank          int  // see [rankOf]
 	hasOwnService bool // some binding is not internal
 }
@@ -117,7 +116,7 @@ func (t *routes) insert(h *host, b binding) {
 	h.hasOwnService = h.hasOwnService || !isInternal(b.route)
 	t.hasSeveralPaths = t.hasSeveralPaths || len(h.bindings.byPath) > 1
 	if mayOwn(b.route) || len(t.behind[b.route]) > 0 {
-		loosest := string(readings.AppendLoosest(nil, []byte(b.path)))
+		loosest := string(AppendLoosest(nil, []byte(b.path)))
 		h.claimants.Add(loosest, claimant{b, strings.Count(loosest, "/")})
 		t.hasClaimants = true
 	}

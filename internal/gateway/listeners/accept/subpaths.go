@@ -5,7 +5,6 @@ import (
 	"strings"
 
 	"github.com/kzfast/kzfast/conf"
-	"github.com/kzfast/kzfast/internal/httpproto/readings"
 )
 
 // Subpaths returns [front.Route].Subpaths for the accept URI of a balancer. It is nil unless a service of this member that is
@@ -15,7 +14,7 @@ import (
 // service that it does not publish, or serve them past that service's rules.
 func (x *Index) Subpaths(balancer conf.URI) func(rest []byte) bool {
 	var passes bool
-	var nested readings.PathTree[struct{}]
+	var nested PathTree[struct{}]
 	for _, s := range x.cfg.BalancedBy(balancer) {
 		isWebSocket := balancer.Scheme == "ws" || balancer.Scheme == "wss"
 		passes = passes || s.HTTPProxy != nil || isWebSocket && s.Proxy != nil && s.ConnectOptions.ClientRequest

@@ -16,8 +16,8 @@ import (
 
 	"github.com/kzfast/kzfast/conf"
 	"github.com/kzfast/kzfast/internal/admin/api"
-	"github.com/kzfast/kzfast/internal/util/coalesce"
 	"github.com/kzfast/kzfast/internal/util/resolver"
+	"github.com/kzfast/kzfast/internal/util/tasks"
 )
 
 const (
@@ -98,7 +98,7 @@ func (w *Watcher) Run(ctx context.Context) {
 		if w.drift != "" && time.Since(w.driftSince) < reloadGap {
 			period = settlePeriod
 		}
-		due = coalesce.AfterAligned(period)
+		due = tasks.AfterAligned(period)
 	}
 }
 

@@ -14,7 +14,7 @@ import (
 	"github.com/kzfast/kzfast/balance"
 	"github.com/kzfast/kzfast/conf"
 	"github.com/kzfast/kzfast/internal/front"
-	"github.com/kzfast/kzfast/internal/gateway/backends/dial"
+	"github.com/kzfast/kzfast/internal/gateway/backends"
 	"github.com/kzfast/kzfast/internal/gateway/listeners/refusals"
 	"github.com/kzfast/kzfast/internal/gateway/login"
 	"github.com/kzfast/kzfast/internal/gateway/members"
@@ -27,7 +27,7 @@ type Options struct {
 	Member   string
 	Table    *balance.Directory
 	Scope    *registry.Scope
-	Dial     *dial.Dialer
+	Dial     *backends.Dialer
 	Logins   *login.Logins
 	Vouchers login.Vouchers
 	Refusals *refusals.Counter
@@ -44,7 +44,7 @@ type Options struct {
 // Balancers are those of one member.
 type Balancers struct {
 	Options
-	Relays  *dial.Relays                 // set when the listeners are planned
+	Relays  *backends.Relays             // set when the listeners are planned
 	cookies map[string]*balance.Affinity // by service name
 	bound   map[string]*balance.Affinity // the same by balancer URI
 	list    []*balancer

@@ -12,7 +12,7 @@ import (
 	"github.com/kzfast/kzfast/conf"
 	"github.com/kzfast/kzfast/internal/admin/api"
 	"github.com/kzfast/kzfast/internal/front"
-	"github.com/kzfast/kzfast/internal/gateway/backends/dial"
+	"github.com/kzfast/kzfast/internal/gateway/backends"
 	"github.com/kzfast/kzfast/internal/gateway/listeners/refusals"
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 )
@@ -74,7 +74,7 @@ func (s situation) build(t testing.TB) (*balancer, *front.Query) {
 		c.scheme = "wss"
 	}
 	uri, route, log := c.scheme+"://public:80/", new(front.Route), slog.New(slog.DiscardHandler)
-	all := &Balancers{Relays: new(dial.Relays), known: time.Minute, Options: Options{
+	all := &Balancers{Relays: new(backends.Relays), known: time.Minute, Options: Options{
 		Config: new(conf.Config), Table: s.table(uri, c.scheme), Log: log, Refusals: refusals.New("", log, nil, nil, nil),
 		RouteOf:   map[string]*front.Route{c.scheme + "://127.0.0.1:80/": route},
 		Full:      func() bool { return s.has("full") },

@@ -14,7 +14,6 @@ import (
 	"github.com/kzfast/kzfast/internal/admin"
 	"github.com/kzfast/kzfast/internal/certs"
 	"github.com/kzfast/kzfast/internal/gateway/listeners/accept"
-	"github.com/kzfast/kzfast/internal/gateway/operators/adminsocket"
 	"github.com/kzfast/kzfast/internal/snapshot/inherit"
 	"github.com/kzfast/kzfast/internal/util/missing"
 	"github.com/kzfast/kzfast/internal/util/tasks"
@@ -77,11 +76,11 @@ func (m *Server) Serve(o admin.Options, calls net.Listener) error {
 // StartSocket opens the admin socket. After an upgrade it waits only briefly, so that a slow file system cannot delay the
 // services.
 func (m *Server) StartSocket() {
-	o := adminsocket.SocketOptions{Config: m.o.Config, Server: m.API, Log: m.o.Log, Tasks: m.o.Tasks, Missing: m.o.Missing, Inherited: m.hadSocket}
+	o := SocketOptions{Config: m.o.Config, Server: m.API, Log: m.o.Log, Tasks: m.o.Tasks, Missing: m.o.Missing, Inherited: m.hadSocket}
 	if m.o.Upgraded {
-		missing.Await(missing.Go(func() { adminsocket.StartSocket(o) }))
+		missing.Await(missing.Go(func() { StartSocket(o) }))
 	} else {
-		adminsocket.StartSocket(o)
+		StartSocket(o)
 	}
 }
 

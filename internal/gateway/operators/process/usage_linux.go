@@ -7,7 +7,7 @@ import (
 	"sync"
 
 	"github.com/kzfast/kzfast/internal/util/cgroup"
-	"github.com/kzfast/kzfast/internal/util/pseudofile"
+	"github.com/kzfast/kzfast/internal/util/fileutil"
 )
 
 const filesDirectory = "/proc/self/fd"
@@ -25,7 +25,7 @@ func openFiles() (n int, ok bool) {
 // residentMemory returns the resident set size in bytes.
 func residentMemory() uint64 {
 	var total, resident uint64 // The kernel reports both in pages.
-	text, _ := pseudofile.ReadPseudo("/proc/self/statm", make([]byte, 128))
+	text, _ := fileutil.ReadPseudo("/proc/self/statm", make([]byte, 128))
 	_, _ = fmt.Sscan(string(text), &total, &resident)
 	return resident * uint64(os.Getpagesize())
 }

@@ -13,7 +13,6 @@ import (
 	"github.com/kzfast/kzfast/internal/gateway/listeners/accept"
 	"github.com/kzfast/kzfast/internal/gateway/operators/report"
 	"github.com/kzfast/kzfast/internal/gateway/reload"
-	"github.com/kzfast/kzfast/internal/gateway/reload/catalog"
 	wire "github.com/kzfast/kzfast/internal/gateway/reload/upgrade/gateway"
 	"github.com/kzfast/kzfast/internal/gateway/tunnels"
 	"github.com/kzfast/kzfast/internal/session"
@@ -75,7 +74,7 @@ type sessionGroup struct {
 
 // A routeChange describes what the next configuration changes for the sessions of one route.
 type routeChange struct {
-	service  *catalog.Service
+	service  *reload.Service
 	next     *ServicePlan // next is nil if the service is removed.
 	change   *reload.RuleChange
 	networks clientlimit.Networks // networks has the client networks that next allows and denies.

@@ -11,7 +11,7 @@ import (
 	"github.com/kzfast/kzfast/internal/gateway/listeners/accept"
 	"github.com/kzfast/kzfast/internal/gateway/members"
 	"github.com/kzfast/kzfast/internal/gateway/operators/process"
-	"github.com/kzfast/kzfast/internal/gateway/reload/catalog"
+	"github.com/kzfast/kzfast/internal/gateway/reload"
 	wire "github.com/kzfast/kzfast/internal/gateway/reload/upgrade/gateway"
 	"github.com/kzfast/kzfast/internal/gateway/tunnels"
 	"github.com/kzfast/kzfast/internal/session"
@@ -22,7 +22,7 @@ import (
 type Generation struct {
 	Config       *conf.Config
 	Release      string
-	Services     *catalog.Catalog
+	Services     *reload.Catalog
 	Listeners    *accept.Listeners
 	Workers      []*session.Worker // Workers is nil until the generation runs.
 	Tunnels      *tunnels.Tunnels
@@ -60,7 +60,7 @@ type ServicePlan struct {
 
 // Plan describes the services, addresses and certificates of g, which need not be running.
 func (g *Generation) Plan() *Plan {
-	o := &Plan{Release: g.Release, Config: g.Config.Files(), Realms: catalog.RealmsOf(g.Config), Reads: formats.State.Reads}
+	o := &Plan{Release: g.Release, Config: g.Config.Files(), Realms: reload.RealmsOf(g.Config), Reads: formats.State.Reads}
 	for _, s := range g.Services.All() {
 		about := ServicePlan{Name: s.Config.Name, Type: s.Config.Type}
 		about.Allow, about.Deny = s.Config.AcceptOptions.Clients.Allow, s.Config.AcceptOptions.Clients.Deny

@@ -10,7 +10,6 @@ import (
 	"github.com/kzfast/kzfast/engine"
 	"github.com/kzfast/kzfast/internal/gateway/listeners/accept"
 	"github.com/kzfast/kzfast/internal/gateway/reload"
-	"github.com/kzfast/kzfast/internal/gateway/reload/snapshot"
 	wire "github.com/kzfast/kzfast/internal/gateway/reload/upgrade/gateway"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/session/websocket"
@@ -93,7 +92,7 @@ func (u *upgrader) saveLoop(l *engine.Loop, f *frozenLoop, routes routeNumbers) 
 	conns := 0
 	l.Conns(func(int, *engine.Conn, engine.Handler) { conns++ })
 	p := &accept.Passage{Streams: make([]accept.KeptStream, 0, max(conns, w.Count())), Version: u.version}
-	k := snapshot.LoopState{
+	k := LoopState{
 		Loop:        wire.Loop{Uptime: w.Uptime(), Tallies: w.SnapshotCounters(routes.of)},
 		ServiceRows: u.saveServices(w.Worker, p),
 	}

@@ -9,7 +9,6 @@ import (
 	"github.com/kzfast/kzfast/internal/front"
 	"github.com/kzfast/kzfast/internal/gateway/listeners/accept"
 	"github.com/kzfast/kzfast/internal/gateway/reload"
-	"github.com/kzfast/kzfast/internal/gateway/reload/snapshot"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/snapshot/inherit"
 	"github.com/kzfast/kzfast/internal/upstream"
@@ -34,7 +33,7 @@ type restorer struct {
 
 // Restore takes over the connections in s, and returns once every loop serves them. The result counts the connections that
 // were kept and closed. ok is false if the loops have stopped.
-func Restore(g Generation, o RestoreOptions, s *snapshot.Snapshot) (result api.Reload, ok bool) {
+func Restore(g Generation, o RestoreOptions, s *Snapshot) (result api.Reload, ok bool) {
 	u := &restorer{g, o, o.Migration.RestoreRoutes(s.State)}
 	unknownFiles := s.UnknownFiles()
 	u.Migration.Prepare(s.Realms)
@@ -88,7 +87,7 @@ func Restore(g Generation, o RestoreOptions, s *snapshot.Snapshot) (result api.R
 
 // A restoredLoop tracks the restoration of one loop of the old process.
 type restoredLoop struct {
-	snapshot.LoopState
+	LoopState
 	passage *accept.Passage
 	kept    int // kept counts the connections that were restored.
 	lost    int // lost counts the clients that could not be restored.
@@ -167,7 +166,7 @@ func (u *restorer) restoreRequests(_ *engine.Loop, r *restoredLoop) {
 
 // RoundTrip is for tests of the snapshot format. On a gateway with one loop, it restores the first loop of s and saves
 // it again before any connection has run. It then aborts the connections, so s may hold random state.
-func RoundTrip(g Generation, o RestoreOptions, s *snapshot.Snapshot) (*snapshot.LoopState, error) {
+func RoundTrip(g Generation, o RestoreOptions, s *Snapshot) (*LoopState, error) {
 	u := &restorer{g, o, o.Migration.RestoreRoutes(s.State)}
 	var frozen frozenLoop
 	thaw, ok := g.Listeners.Engine.Freeze(func(l *engine.Loop) {
@@ -193,6 +192,6 @@ func RoundTrip(g Generation, o RestoreOptions, s *snapshot.Snapshot) (*snapshot.
 	if n := len(frozen.evictions); n > 0 {
 		return nil, fmt.Errorf("%d sessions cannot be saved", n)
 	}
-	loop := new(snapshot.LoopState)
+	loop := new(LoopState)
 	return loop, loop.Decode(frozen.state)
 }

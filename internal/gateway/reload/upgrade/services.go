@@ -2,22 +2,21 @@ package upgrade
 
 import (
 	"github.com/kzfast/kzfast/internal/gateway/listeners/accept"
-	"github.com/kzfast/kzfast/internal/gateway/reload/catalog"
-	"github.com/kzfast/kzfast/internal/gateway/reload/snapshot"
+	"github.com/kzfast/kzfast/internal/gateway/reload"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/snapshot/inherit"
 )
 
 // saveServices saves the state that services and tunnels have on the loop of w, apart from sessions.
-func (u *upgrader) saveServices(w *session.Worker, p *accept.Passage) (list []snapshot.ServiceState) {
-	u.Tunnels.SnapshotLoopState(u.Listeners.Engine.Loop(w.Index), accept.TunnelPassage{Passage: p}, func(name string, what any) { list = append(list, snapshot.ServiceState{Name: name, What: what}) })
+func (u *upgrader) saveServices(w *session.Worker, p *accept.Passage) (list []ServiceState) {
+	u.Tunnels.SnapshotLoopState(u.Listeners.Engine.Loop(w.Index), accept.TunnelPassage{Passage: p}, func(name string, what any) { list = append(list, ServiceState{Name: name, What: what}) })
 	for _, s := range u.Services.All() {
 		k, ok := s.Handler.(loopSnapshotter)
 		if !ok {
 			continue
 		}
 		if what := k.SnapshotLoopState(w, p); what != nil {
-			list = append(list, snapshot.ServiceState{Name: s.Config.Name, What: what})
+			list = append(list, ServiceState{Name: s.Config.Name, What: what})
 		}
 	}
 	return list
@@ -25,7 +24,7 @@ func (u *upgrader) saveServices(w *session.Worker, p *accept.Passage) (list []sn
 
 // restoreServices gives each service and reverse tunnel its saved state for the event loop of w, after a binary
 // upgrade. It closes the descriptors of any state that none of them takes over.
-func (u *restorer) restoreServices(w *session.Worker, list []snapshot.ServiceState, p *accept.Passage) {
+func (u *restorer) restoreServices(w *session.Worker, list []ServiceState, p *accept.Passage) {
 	for _, k := range list {
 		p.Try(func() {
 			if u.Tunnels.RestoreLoopState(p.Loop, k.Name, k.What, p) {
@@ -36,7 +35,7 @@ func (u *restorer) restoreServices(w *session.Worker, list []snapshot.ServiceSta
 					return
 				}
 			}
-			inherit.Close(snapshot.FilesOf(k.What)...)
+			inherit.Close(FilesOf(k.What)...)
 		})
 	}
 }
@@ -51,10 +50,10 @@ type loopSnapshotter interface {
 	RestoreLoopState(w *session.Worker, saved any, p session.Passage) bool
 }
 
-// routeNumbers maps each route to its index in [catalog.Catalog.Routes], by which a snapshot refers to it.
+// routeNumbers maps each route to its index in [reload.Catalog.Routes], by which a snapshot refers to it.
 type routeNumbers map[*session.Route]int
 
-func numberRoutes(l *catalog.Catalog) routeNumbers {
+func numberRoutes(l *reload.Catalog) routeNumbers {
 	numbers := make(routeNumbers)
 	for i, r := range l.Routes() {
 		numbers[&r.Route] = i

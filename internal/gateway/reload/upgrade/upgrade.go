@@ -17,9 +17,8 @@ import (
 	"github.com/kzfast/kzfast/internal/gateway/backends/backendrelay"
 	"github.com/kzfast/kzfast/internal/gateway/listeners/accept"
 	"github.com/kzfast/kzfast/internal/gateway/operators/management"
-	"github.com/kzfast/kzfast/internal/gateway/reload/catalog"
+	"github.com/kzfast/kzfast/internal/gateway/reload"
 	"github.com/kzfast/kzfast/internal/gateway/reload/dryrun"
-	"github.com/kzfast/kzfast/internal/gateway/reload/snapshot"
 	wire "github.com/kzfast/kzfast/internal/gateway/reload/upgrade/gateway"
 	"github.com/kzfast/kzfast/internal/gateway/tunnels"
 	"github.com/kzfast/kzfast/internal/session"
@@ -33,7 +32,7 @@ import (
 type Generation struct {
 	Log       *slog.Logger
 	Panics    *panics.Catcher
-	Services  *catalog.Catalog
+	Services  *reload.Catalog
 	Listeners *accept.Listeners
 	Tunnels   *tunnels.Tunnels
 	Relays    *backendrelay.Relays
@@ -53,7 +52,7 @@ type Options struct {
 
 	// SaveComponents adds the state other than connections to s. It is called twice: while the loops still run, and
 	// with late set once they have stopped.
-	SaveComponents func(s *snapshot.Snapshot, late bool)
+	SaveComponents func(s *Snapshot, late bool)
 }
 
 // Run performs a binary upgrade, which passes the open connections to a new process. It adds the gateway's state to
@@ -64,7 +63,7 @@ type Options struct {
 func Run(ctx context.Context, g Generation, o Options, header *wire.State, exec func(state []byte, files []int) error) error {
 	u := newUpgrader(g, o)
 	u.version = o.Next.SnapshotVersion()
-	u.state = &snapshot.Snapshot{State: header}
+	u.state = &Snapshot{State: header}
 	u.state.Format, u.state.Config, u.state.Closed = int(u.version), o.Next.Config, make(map[string]int)
 	defer u.rollBack()
 	for _, step := range []func(context.Context) error{
@@ -103,7 +102,7 @@ type upgrader struct {
 	unsavable         [][]eviction // unsavable lists for each loop the sessions that no snapshot can hold.
 	lastChecked       uint32       // lastChecked is the ID of the newest session that prepareConnections has seen.
 	handshakeDeadline time.Time
-	state             *snapshot.Snapshot
+	state             *Snapshot
 	files             []int // files has the descriptors that the snapshot refers to.
 
 	undo []func()
@@ -256,7 +255,7 @@ func (u *upgrader) encodeSnapshot() (encoded []byte, closeOnExec []int, err erro
 		u.files = append(u.files, s.Member.Files()...)
 	}
 	u.SaveComponents(u.state, true)
-	s.Files, closeOnExec = snapshot.InheritedFiles(u.files, u.inheritable)
+	s.Files, closeOnExec = InheritedFiles(u.files, u.inheritable)
 	var b bytes.Buffer
 	if err := gob.NewEncoder(&b).Encode(s); err != nil {
 		return nil, nil, fmt.Errorf("state not written: %w", err)

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/client"
-	"github.com/kzfast/kzfast/internal/gateway/drain/draining"
+	"github.com/kzfast/kzfast/internal/gateway/members"
 	"github.com/kzfast/kzfast/wsproto"
 )
 
@@ -119,7 +119,7 @@ func TestGradualShutdownListensAsLongAsItAlwaysHas(t *testing.T) {
 		for p.isListening() {
 			time.Sleep(5 * time.Millisecond)
 		}
-		if took, want := time.Since(began), time.Duration(len(clients))*draining.DrainInterval; took < want || took > patience/2 {
+		if took, want := time.Since(began), time.Duration(len(clients))*members.DrainInterval; took < want || took > patience/2 {
 			r.errorf("the port closed after %v, want at least %v", took, want)
 		}
 		for _, c := range clients {

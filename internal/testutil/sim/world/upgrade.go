@@ -11,7 +11,7 @@ import (
 	"github.com/kzfast/kzfast/conf"
 	"github.com/kzfast/kzfast/internal/gateway"
 	"github.com/kzfast/kzfast/internal/gateway/reload/dryrun"
-	"github.com/kzfast/kzfast/internal/gateway/reload/snapshot"
+	"github.com/kzfast/kzfast/internal/gateway/reload/upgrade"
 )
 
 // Upgrade takes a snapshot, and restores it in a new process that inherits the descriptors. An error means that the upgrade
@@ -66,7 +66,7 @@ func (g *Gateway) rehearse() (*dryrun.Plan, error) {
 }
 
 func (g *Gateway) resume(encoded []byte) error {
-	summary, err := snapshot.Summarize(encoded, false, version)
+	summary, err := upgrade.Summarize(encoded, false, version)
 	if err != nil {
 		return err
 	}

@@ -1,5 +1,0 @@
-//go:build !unix
-
-package capacity
-
-func openFilesLimit() int64 { return 0 }

@@ -1,0 +1,17 @@
+//go:build unix
+
+package cli
+
+import (
+	"math"
+	"syscall"
+)
+
+// openFilesLimit returns the hard limit, to which a Go program raises its own.
+func openFilesLimit() int64 {
+	var limit syscall.Rlimit
+	if err := syscall.Getrlimit(syscall.RLIMIT_NOFILE, &limit); err != nil {
+		return 0
+	}
+	return int64(min(uint64(limit.Max), math.MaxInt64))
+}

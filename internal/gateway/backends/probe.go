@@ -1,0 +1,228 @@
+package backends
+
+import (
+	"bufio"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"net/netip"
+	"net/textproto"
+	"os"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/kzfast/kzfast/conf"
+	"github.com/kzfast/kzfast/internal/httpproto/http1"
+	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/session/mode"
+	"github.com/kzfast/kzfast/internal/upstream"
+	"github.com/kzfast/kzfast/internal/upstream/dialer"
+	"github.com/kzfast/kzfast/internal/util/tasks"
+	"github.com/kzfast/kzfast/internal/util/unixsock"
+)
+
+// dropTime is how long a probe that sends nothing waits for the server to drop the connection, as a port forwarder
+// does whose target is gone.
+const dropTime = 300 * time.Millisecond
+
+// Probe returns the health check for a backend of c. It connects as for a client, and then expects
+//
+//   - of a gRPC backend, a response to grpc.health.v1; see checkGRPC;
+//   - with kz:connect.probe, a response for that path with an accepted status;
+//   - with only kz:connect.probe.interval, the same as of a TCP backend, since no path is known to respond in time;
+//   - of another backend that speaks HTTP, any response for its own path, since the kernel accepts connections for a
+//     process that hangs;
+//   - of a TCP backend, that the connection stays open for a moment.
+func (d *Dialer) Probe(c *conf.Service, u conf.URI, path *dialer.Path) upstream.ProbeFunc {
+	o := c.Upstream()
+	hasHandover := c.HTTPProxy != nil && c.HTTPProxy.Handover != mode.NoHandover
+	var preamble []byte
+	if c.ConnectOptions.ProxyProtocol {
+		preamble = ownHead()
+	}
+	run := func(ctx context.Context, addr netip.AddrPort, check func(net.Conn) error) error {
+		conn, err := d.dialProbe(ctx, session.DialInfo{Addr: addr, Path: path, Preamble: preamble, IsProbe: true})
+		if err != nil {
+			return err
+		}
+		defer conn.Close()
+		defer context.AfterFunc(ctx, func() { _ = conn.Close() })()
+		err = check(conn)
+		switch {
+		case err != nil && ctx.Err() != nil:
+			return upstream.ErrNoResponse
+		case errors.Is(err, io.EOF):
+			return io.ErrUnexpectedEOF
+		}
+		return err
+	}
+	return func(ctx context.Context, addr netip.AddrPort) error {
+		switch {
+		case u.IsGRPC():
+			return run(ctx, addr, func(conn net.Conn) error { return checkGRPC(ctx, conn, c, u) })
+		case o.Probe != "":
+			return run(ctx, addr, func(conn net.Conn) error { return expectSuccess(conn, probeRequest(c, u, o.Probe), o) })
+		case c.Carrier(u).URI.Scheme == "udp":
+			return run(ctx, addr, func(net.Conn) error { return nil })
+		case o.HasActiveCheck():
+			if err := run(ctx, addr, expectOpen); !errors.Is(err, upstream.ErrNoResponse) {
+				return err
+			}
+			return nil // The connection stayed open for a timeout that is shorter than dropTime.
+		case u.Raw():
+			return run(ctx, addr, expectOpen)
+		}
+		dropped := false
+		err := run(ctx, addr, func(conn net.Conn) error {
+			err := expectResponse(conn, probeRequest(c, u, targetOf(u)))
+			dropped = err != nil && ctx.Err() == nil
+			return err
+		})
+		if dropped && (u.Scheme == "ws" || u.Scheme == "wss") { // Some WebSocket servers drop any request that is not a handshake.
+			return run(ctx, addr, expectOpen)
+		}
+		if dropped && hasHandover {
+			if silentErr := run(ctx, addr, expectOpen); silentErr == nil {
+				return upstream.DroppedProbe{Err: err}
+			}
+		}
+		return err
+	}
+}
+
+// ProbeTimeout returns the time for a health check of a backend of c. An active check has its own option. Any other
+// must not mark a backend down for a TLS handshake that a client would have waited for.
+func ProbeTimeout(c *conf.Service) time.Duration {
+	o := c.Upstream()
+	usesTLS := slices.ContainsFunc(c.Connects, func(u conf.URI) bool { return c.Carrier(u).TLS })
+	if o.HasActiveCheck() || !usesTLS {
+		return o.Check.Timeout
+	}
+	return max(o.Check.Timeout, c.BackendTLSTimeout())
+}
+
+// queuePoll is how often a probe tries a Unix socket whose listen queue is full.
+const queuePoll = 20 * time.Millisecond
+
+// dialProbe repeats the connect to a Unix socket whose listen queue is full, as the kernel does for TCP, and with the same
+// error if ctx ends first.
+func (d *Dialer) dialProbe(ctx context.Context, to session.DialInfo) (net.Conn, error) {
+	for wasFull := false; ; wasFull = true {
+		conn, err := d.DialContext(ctx, to)
+		switch {
+		case err != nil && wasFull && ctx.Err() != nil:
+			return nil, &net.OpError{Op: "dial", Net: "unix", Err: os.ErrDeadlineExceeded}
+		case !errors.Is(err, unixsock.ErrQueueFull):
+			return conn, err
+		}
+		tasks.Pause(ctx, queuePoll)
+	}
+}
+
+// targetOf returns the path and the query of u.
+func targetOf(u conf.URI) string {
+	if u.Query == "" {
+		return cmp.Or(u.Path, "/")
+	}
+	return cmp.Or(u.Path, "/") + "?" + u.Query
+}
+
+// probeRequest returns a GET with the host and the scheme that the backend u sees in the requests of clients. Frameworks
+// refuse a host that they do not know, and redirect what seems to have come without TLS.
+func probeRequest(c *conf.Service, u conf.URI, target string) string {
+	host, forwarded := u.Authority(), ""
+	publicHost, secure := publicOrigin(c)
+	if c.ConnectOptions.PublicHost {
+		host = cmp.Or(publicHost, host)
+	}
+	if c.ConnectOptions.ClientRequest || c.HTTPProxy != nil && c.HTTPProxy.InjectsForwarded() {
+		forwarded = "X-Forwarded-Proto: " + session.Proto(secure) + "\r\n"
+		if publicHost != "" {
+			forwarded += "X-Forwarded-Host: " + publicHost + "\r\n"
+		}
+	}
+	return "GET " + target + " HTTP/1.1\r\nHost: " + host + "\r\nUser-Agent: " + http1.Agent + "\r\nAccept: */*\r\n" + forwarded + "Connection: close\r\n\r\n"
+}
+
+// publicOrigin returns the Host header that clients of c send, "" if the service accepts any, and whether they use TLS.
+// Of several accepts, a secure one is preferred.
+func publicOrigin(c *conf.Service) (host string, secure bool) {
+	hostIsSecure := false
+	for _, a := range c.Accepts {
+		u := a.URI
+		secure = secure || u.Secure()
+		switch {
+		case u.Raw() || u.Anywhere() || u.IsWildcard() || u.Iface != "":
+		case u.Secure() && !hostIsSecure:
+			host, hostIsSecure = strings.TrimSuffix(u.Authority(), ":443"), true
+		case host == "":
+			host = strings.TrimSuffix(u.Authority(), ":80")
+		}
+	}
+	return host, secure
+}
+
+// expectOpen fails if the server closes the connection at once.
+func expectOpen(conn net.Conn) error {
+	_ = conn.SetReadDeadline(time.Now().Add(dropTime))
+	_, err := conn.Read(make([]byte, 1))
+	if errors.Is(err, os.ErrDeadlineExceeded) {
+		return nil
+	}
+	return err
+}
+
+// expectResponse sends a request and waits for the first byte of the response.
+func expectResponse(conn net.Conn, request string) error {
+	_, err := io.WriteString(conn, request)
+	if err == nil {
+		_, err = conn.Read(make([]byte, 1))
+	}
+	return err
+}
+
+// expectSuccess sends a request for the health check of o, and fails unless that accepts the final response.
+func expectSuccess(conn net.Conn, request string, o *conf.Upstream) error {
+	status, err := fetchStatus(conn, request)
+	if err == nil && !o.Check.Accepts(status) {
+		return upstream.BadResponse(fmt.Sprintf("it responded to %s with %d %s", o.Probe, status, http.StatusText(status)))
+	}
+	return err
+}
+
+// Status returns the status of a GET for u, a backend of c that expects no PROXY header.
+func (d *Dialer) Status(ctx context.Context, c *conf.Service, u conf.URI, to session.DialInfo) (int, error) {
+	conn, err := d.dialProbe(ctx, to)
+	if err != nil {
+		return 0, err
+	}
+	defer conn.Close()
+	defer context.AfterFunc(ctx, func() { _ = conn.Close() })()
+	return fetchStatus(conn, probeRequest(c, u, targetOf(u)))
+}
+
+// fetchStatus sends a request and returns the status of the final response.
+func fetchStatus(conn net.Conn, request string) (int, error) {
+	if _, err := io.WriteString(conn, request); err != nil {
+		return 0, err
+	}
+	lines, status := textproto.NewReader(bufio.NewReader(conn)), 0
+	for status < 200 {
+		line, err := lines.ReadLine()
+		if err != nil {
+			return 0, err
+		}
+		if _, err = fmt.Sscanf(line, "HTTP/1.%d %d", new(int), &status); err != nil {
+			return 0, upstream.BadResponse(fmt.Sprintf("it responded with %.64q", line))
+		}
+		if _, err = lines.ReadMIMEHeader(); err != nil {
+			return 0, err
+		}
+	}
+	return status, nil
+}
