@@ -2,7 +2,7 @@ package conf
 
 import "testing"
 
-// An option that names a file has to be classified here. A secret one also needs a file in the test of package secretfiles.
+// An option that names a file has to be classified here. A secret one also needs a file in the test of package check.
 func TestEveryPathOptionIsSecretOrPublic(t *testing.T) {
 	isSecret := map[string]bool{
 		"file": true, "filename": true, "password-file": true, "kz:file": true, "kz:key-file": true, "kz:storage": true,

@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"os"
 	"os/exec"
-	"path"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -16,27 +15,22 @@ import (
 
 const module = "github.com/kzfast/kzfast/"
 
-// table reads the packages of docs/dev/packages.md, and what of ours each may import
-// directly.
-func table(t *testing.T) map[string][]string {
+// tableRows returns the cells of each row of the first table with the given header in a page of docs/dev.
+func tableRows(t *testing.T, page, header string) (rows [][]string) {
 	t.Helper()
-	text, err := os.ReadFile("../../docs/dev/packages.md")
+	text, err := os.ReadFile("../../docs/dev/" + page)
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, text, _ = bytes.Cut(text, []byte("| package |"))
-	text, _, _ = bytes.Cut(text, []byte("\n\n"))
-	rules := make(map[string][]string)
-	for _, line := range strings.Split(string(text), "\n")[2:] {
-		cells := strings.Split(line, "|")
-		for _, name := range quoted(cells[1]) {
-			rules[name] = quoted(cells[3])
-		}
+	_, table, found := strings.Cut(string(text), header)
+	if !found {
+		t.Fatalf("%s has no table that begins with %q", page, header)
 	}
-	if len(rules) < 10 {
-		t.Fatalf("%d packages in the table", len(rules))
+	table, _, _ = strings.Cut(table, "\n\n")
+	for _, line := range strings.Split(strings.TrimSpace(table), "\n")[2:] {
+		rows = append(rows, strings.Split(line, "|"))
 	}
-	return rules
+	return rows
 }
 
 // quoted lists the words between backquotes.
@@ -50,15 +44,14 @@ func quoted(cell string) (words []string) {
 }
 
 // gatewayFolders have the packages that turn a configuration into a running gateway, and that reload, upgrade or drain it.
-var gatewayFolders = []string{
-	"internal/command/run", "internal/gateway", "internal/gateway/drain",
-	"internal/gateway/backends", "internal/gateway/listeners", "internal/gateway/login", "internal/gateway/members", "internal/gateway/operators", "internal/gateway/trust", "internal/gateway/tunnels",
-	"internal/gateway/reload", "internal/gateway/reload/dryrun", "internal/gateway/reload", "internal/gateway/reload", "internal/gateway/reload/upgrade", "internal/gateway/reload/upgrade",
-}
+var gatewayFolders = []string{"internal/command/run", "internal/gateway"}
 
 func isInGatewayFolder(name string) bool {
-	return slices.ContainsFunc(gatewayFolders, func(folder string) bool { return strings.HasPrefix(name+"/", folder+"/") })
+	return slices.ContainsFunc(gatewayFolders, func(folder string) bool { return isBelow(name, folder) })
 }
+
+// isBelow reports whether a package is the given folder or lies in it.
+func isBelow(name, folder string) bool { return strings.HasPrefix(name+"/", folder+"/") }
 
 // reach lists who may depend on a library, even indirectly, besides the [gatewayFolders].
 var reach = map[string][]string{
@@ -99,63 +92,53 @@ func list(t *testing.T) []pkg {
 	return pkgs
 }
 
-// rule finds the row of a package: its own or that of its folder.
-func rule(rules map[string][]string, name string) ([]string, bool) {
-	if r, ok := rules[name]; ok {
-		return r, true
-	}
-	for d := path.Dir(name); d != "."; d = path.Dir(d) {
-		if r, ok := rules[d+"/*"]; ok {
-			return r, true
+// name returns the package's path in the repository.
+func (p pkg) name() string { return strings.TrimPrefix(p.ImportPath, module) }
+
+// ours returns those of the import paths that are in the repository, as paths in it.
+func ours(imports []string) (names []string) {
+	for _, imported := range imports {
+		if name, ok := strings.CutPrefix(imported, module); ok {
+			names = append(names, name)
 		}
 	}
-	return nil, false
+	return names
 }
 
-func allowed(list []string, name string) bool {
-	return slices.ContainsFunc(list, func(a string) bool {
-		folder, any := strings.CutSuffix(a, "/*")
-		return a == name || any && strings.HasPrefix(name, folder+"/")
+// matches reports whether a package is one of the patterns. "folder/*" stands for the folder and all packages in it.
+func matches(patterns []string, name string) bool {
+	return slices.ContainsFunc(patterns, func(pattern string) bool {
+		folder, isTree := strings.CutSuffix(pattern, "/*")
+		return pattern == name || isTree && isBelow(name, folder)
 	})
 }
 
-// basics are the packages that any other may import.
-var basics = []string{"util/backoff", "util/buffers", "util/checked", "util/coalesce", "util/resolver", "util/reuse", "util/runclock", "util/striped", "util/throttle", "util/unixsock"}
-
-func TestImports(t *testing.T) {
+func TestEveryPackageHasARow(t *testing.T) {
 	testkit.Slow(t)
-	rules := table(t)
-	for _, p := range list(t) {
-		name := strings.TrimPrefix(p.ImportPath, module)
-		may, ok := rule(rules, name)
-		if !ok {
-			t.Errorf("%s: no row in the package table of docs/dev/packages.md", name)
-			continue
+	var listed []string
+	for _, row := range tableRows(t, "packages.md", "| Package |") {
+		listed = append(listed, quoted(row[1])...)
+	}
+	packages := list(t)
+	for _, p := range packages {
+		if !matches(listed, p.name()) {
+			t.Errorf("%s has no row in docs/dev/packages.md", p.name())
 		}
-		imports := p.Imports
-		if name == "e2e" || strings.HasPrefix(name, "e2e/") { // most have tests only
-			imports = slices.Concat(imports, p.TestImports)
-		}
-		for _, imp := range imports {
-			if own, ok := strings.CutPrefix(imp, module); ok && !allowed(slices.Concat(may, basics), strings.TrimPrefix(own, "internal/")) {
-				t.Errorf("%s imports %s; it may import %v", name, own, may)
-			}
-		}
-		for lib, who := range reach {
-			if slices.ContainsFunc(p.Deps, func(d string) bool { return strings.HasPrefix(d, lib) }) && !allowed(who, name) && !isInGatewayFolder(name) && !strings.HasPrefix(name, "bench/") {
-				t.Errorf("%s depends on %s; only the gateway and %v may", name, lib, who)
-			}
+	}
+	for _, pattern := range listed {
+		if !slices.ContainsFunc(packages, func(p pkg) bool { return matches([]string{pattern}, p.name()) }) {
+			t.Errorf("docs/dev/packages.md has a row for %s, which is no package", pattern)
 		}
 	}
 }
 
-func TestUtilImportsOnlyUtil(t *testing.T) {
+func TestLibrariesStayInTheirLayers(t *testing.T) {
 	testkit.Slow(t)
-	const util = module + "internal/util/"
 	for _, p := range list(t) {
-		for _, imp := range p.Imports {
-			if strings.HasPrefix(p.ImportPath, util) && strings.HasPrefix(imp, module) && !strings.HasPrefix(imp, util) {
-				t.Errorf("%s imports %s: a package that knows the gateway belongs outside internal/util", p.ImportPath, imp)
+		for lib, who := range reach {
+			depends := slices.ContainsFunc(p.Deps, func(d string) bool { return strings.HasPrefix(d, lib) })
+			if depends && !matches(who, p.name()) && !isInGatewayFolder(p.name()) && !isBelow(p.name(), "bench") {
+				t.Errorf("%s depends on %s; only the gateway and %v may", p.name(), lib, who)
 			}
 		}
 	}

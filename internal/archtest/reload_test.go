@@ -17,22 +17,22 @@ import (
 // lasting are the functions that build what a reload keeps, with the class of the options that they may read. A function
 // that only they call counts as one of them.
 var lasting = map[string]conf.ReloadClass{
-	"run.Gateway":                 conf.NewProcess,
-	"gateway.New":                 conf.NewProcess,
-	"(*gateway.Gateway).Start":    conf.NewProcess | conf.NewProcessForUDP, // it inherits sockets
-	"gateway.newShared":           conf.NewProcess,
-	"gateway.newManagement":       conf.NewProcess,
-	"members.clusterOptions":      conf.NewProcess,
-	"(*tunnels.inner).run":        conf.NewProcessForTunnels,
-	"(*tunnels.outer).run":        conf.NewProcessForTunnels,
-	"(*tunnels.Tunnels).addOuter": conf.NewProcessForTunnels,
+	"command/run.Gateway":                 conf.NewProcess,
+	"gateway.New":                         conf.NewProcess,
+	"(*gateway.Gateway).Start":            conf.NewProcess | conf.NewProcessForUDP, // it inherits sockets
+	"gateway.newShared":                   conf.NewProcess,
+	"gateway.newManagement":               conf.NewProcess,
+	"gateway/members.clusterOptions":      conf.NewProcess,
+	"(*gateway/tunnels.inner).run":        conf.NewProcessForTunnels,
+	"(*gateway/tunnels.outer).run":        conf.NewProcessForTunnels,
+	"(*gateway/tunnels.Tunnels).addOuter": conf.NewProcessForTunnels,
 }
 
 // later are the functions with which the start ends. They act on whichever generation is running by then.
-var later = []string{"(*run.reloader).serve", "(*gateway.Gateway).Drain", "(*gateway.Gateway).Stop"}
+var later = []string{"(*command/run.reloader).serve", "(*gateway.Gateway).Drain", "(*gateway.Gateway).Stop"}
 
 // lookup calls its last argument only if no earlier generation has.
-const lookup = "reload/registry.LookupFunc"
+const lookup = "gateway/registry.LookupFunc"
 
 // An option that is read only at the start keeps its old value after a reload, and nothing says so.
 func TestWhatOutlastsAReloadReadsOnlyMarkedOptions(t *testing.T) {

@@ -12,7 +12,7 @@ import (
 // resolvedFields are the fields that say what a request asks for, by package and type. nil stands for all.
 var resolvedFields = map[string][]string{
 	"http1.Request":   {"Method", "Target", "RawPath", "Path", "Authority"},
-	"session.Request": {"Method", "Host", "Secure", "Path", "Below"},
+	"session.Request": {"Method", "Host", "Secure", "Path", "Subpath"},
 	"resolve.Target":  nil,
 }
 

@@ -16,7 +16,7 @@ const (
 
 func TestSessionHasFewInterfaces(t *testing.T) {
 	names := []string{"Transport", "Handler"} // which it shares with the engine
-	typeCheck(t, []string{"./internal/session/...", "./internal/session/emulation/wseclient"}, func(p *checkedPackage) {
+	typeCheck(t, []string{"./internal/session", "./internal/session/websocket", "./internal/session/loophttp", "./internal/session/emulation/wseclient"}, func(p *checkedPackage) {
 		for _, o := range p.info.Defs {
 			if o, ok := o.(*types.TypeName); ok && o.Parent() == o.Pkg().Scope() && types.IsInterface(o.Type()) && !o.IsAlias() {
 				names = append(names, o.Name())
@@ -50,7 +50,7 @@ func TestSessionsAreRarelyAsserted(t *testing.T) {
 	t.Log(len(found), "type assertions")
 }
 
-// isSessionType reports whether t is a session, a request, or the receiver or visitor of one.
+// isSessionType reports whether t is a session, a request, or the receiver or handler of one.
 func isSessionType(t types.Type) bool {
 	return t != nil && slices.ContainsFunc([]string{"Evict", "Respond", "Pair", "Abandoned"}, func(method string) bool {
 		m, _, _ := types.LookupFieldOrMethod(t, true, nil, method)

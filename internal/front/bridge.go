@@ -11,7 +11,7 @@ import (
 )
 
 // A bridge copies bytes between a client and a server without decoding messages. The server is a backend after a
-// proxied upgrade, or another member. On top of package splice, a bridge counts traffic, can close a WebSocket with a
+// proxied upgrade, or another member. On top of [transport.Splice], a bridge counts traffic, can close a WebSocket with a
 // close code, and exchanges [Signals] with the client.
 type bridge struct {
 	client, server transport.SpliceEnd

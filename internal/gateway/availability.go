@@ -16,7 +16,7 @@ import (
 )
 
 // A serviceState is the part of a service that outlasts reloads. It is also the key of the service's other objects in the
-// registry, so these follow a service that is renamed: see [catalog.FormerNames].
+// registry, so these follow a service that is renamed: see [reload.FormerNames].
 type serviceState struct {
 	halted    atomic.Bool // An operator has stopped the service.
 	withdrawn atomic.Bool // The service is not advertised and takes no clients, because it is halted or its backends are down.

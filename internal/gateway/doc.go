@@ -6,6 +6,6 @@
 // of the leaf packages, so that no leaf imports conf. What a member learns about others arrives as an event on one
 // goroutine and leaves as a new immutable snapshot; event loops only load pointers.
 //
-// Other packages replace or drain a generation, and this one only gives them its parts: reload.go to package inplace,
+// Other packages replace or drain a generation, and this one only gives them its parts: reload.go to package reload,
 // upgrade.go to the packages upgrade and dryrun, and availability.go to package drain.
 package gateway

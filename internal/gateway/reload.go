@@ -18,7 +18,7 @@ import (
 )
 
 // A Reload is a new generation that has been built beside the running one, and has changed nothing yet. Package run either
-// commits it, which package inplace carries out, or discards it.
+// commits it, which package reload carries out, or discards it.
 type Reload struct{ old, next *Gateway }
 
 // Prepare builds the generation of cfg, which writes to log and access. The caller must Commit or Discard it, and may

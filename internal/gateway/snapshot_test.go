@@ -69,7 +69,7 @@ var notRestored = map[string]string{
 	"gateway.keptLoop.Services":      "is compared decoded",
 
 	"accept.KeptStream.Joined":        "is numbered anew; the test finds the joint by it",
-	"engine.KeptCarried.FD":           "is numbered anew",
+	"engine.CarriedSnapshot.FD":       "is numbered anew",
 	"broadcast.KeptSocket.FD":         "is duplicated",
 	"datagrams.KeptSocket.FD":         "is duplicated",
 	"broadcast.KeptSocket.Interface":  "comes from the configuration",
@@ -79,21 +79,21 @@ var notRestored = map[string]string{
 	"members.KeptMembers.Open":        "counts only for members that are there, and a sample has none",
 	"members.KeptMembers.Claims":      "counts only in a cluster without a key, and a sample has one",
 
-	"websocket.KeptWebSocket.Throttle": "needs a route with limits, see TestClientLimitsSurviveAReload in e2e",
-	"session.KeptStream.Throttle":      "as that of a WebSocket",
-	"front.KeptRelay.Throttle":         "as that of a WebSocket",
-	"gateway.keptCounts.Requests":      "only release 1.2.0 and earlier write it; it is added to the tallies of a loop",
-	"gateway.keptCounts.Handshakes":    "run down with time, see package clientlimit",
+	"websocket.WebSocketSnapshot.Throttle": "needs a route with limits, see TestClientLimitsSurviveAReload in e2e",
+	"session.StreamSnapshot.Throttle":      "as that of a WebSocket",
+	"front.RelaySnapshot.Throttle":         "as that of a WebSocket",
+	"gateway.keptCounts.Requests":          "only release 1.2.0 and earlier write it; it is added to the tallies of a loop",
+	"gateway.keptCounts.Handshakes":        "run down with time, see package clientlimit",
 
 	"accept.KeptRequest.Admission": "needs a whole handshake, see TestQueuedHandshakesKeepTheirPlaceInAnUpgrade in e2e",
-	"proxy.KeptPair.WaitUntil":     "needs a queue, see TestQueuedStreamsKeepTheirOrderInAnUpgrade in e2e",
+	"proxy.PairSnapshot.WaitUntil": "needs a queue, see TestQueuedStreamsKeepTheirOrderInAnUpgrade in e2e",
 	"upstream.Snapshot.Stats":      "needs a name with several addresses, see TestUpgradeKeepsTheHealthOfReplicas in package upstream",
 	"gateway.keptSteering.Orders":  "is JSON, see TestUpgradeKeepsOrders in package backenddrain",
 	"upstream.Snapshot.Tested":     "needs active checks, see TestUpgradeKeepsTheResultsOfActiveChecks in package upstream",
 	"upstream.Snapshot.Handshakes": "needs an endpoint of the pool, see TestStormEndsAlthoughItBeganBeforeAnUpgrade in package upstream",
 
-	"emulation.KeptOutlet.Receiving":   "follows from Out, see TestWSEWaitsForClientThatReadsAcrossAnUpgrade in package front",
-	"websocket.KeptWebSocket.Workload": "follows from Out and Done, see TestWorkloadSurvivesAnUpgrade in package proxy",
+	"emulation.KeptOutlet.Receiving":       "follows from Out, see TestWSEWaitsForClientThatReadsAcrossAnUpgrade in package front",
+	"websocket.WebSocketSnapshot.Workload": "follows from Out and Done, see TestWorkloadSurvivesAnUpgrade in package proxy",
 
 	"engine.KeptChunk.Sent":      "restoring drops the bytes that were sent",
 	"session.Counts.Buffered":    "a gauge, which conversations count anew",

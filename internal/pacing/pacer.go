@@ -11,7 +11,7 @@
 // can share a server without coordinating.
 //
 // A server that accepts every connection drops none. For such a server, [Handshakes] limits how many handshakes await
-// their response.
+// their response. A [WaitQueue] orders the clients that wait under overload.
 package pacing
 
 import (

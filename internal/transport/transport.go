@@ -1,5 +1,7 @@
 // Package transport defines a connection as the packages above the engine see it. No method is optional: a base transport
 // embeds [Defaults], and a wrapper embeds the [Transport] below it, so the compiler forwards whatever it does not override.
+//
+// The package also has what the engine shares with those packages: [DialInfo], [Splice] and [IdleBudget].
 package transport
 
 import (

@@ -16,7 +16,7 @@ import (
 // connect at the same time. As in TCP slow start, each success widens the window and a failure resets it.
 //
 // While clients time out in a long queue, the oldest would disconnect before they are served, so the newest are served
-// first (see package overload). As long as no clients time out, the order stays first in, first out, however long the
+// first (see [pacing.WaitQueue]). As long as no clients time out, the order stays first in, first out, however long the
 // queue is.
 type waitQueue struct {
 	state  *State

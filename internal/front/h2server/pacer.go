@@ -30,7 +30,7 @@ const (
 // response returns the token. A request without a token waits, and costs nothing if it is abandoned meanwhile. The
 // connection stays open, because a browser that scrolls a map abandons requests as fast as an attacker.
 //
-// Requests wait only when their client is cancelling many, so the newest are served first (see package overload). The
+// Requests wait only when their client is cancelling many, so the newest are served first (see [pacing.WaitQueue]). The
 // oldest would time out before their responses and earn no tokens. They still get a fixed share of tokens, so that a
 // flood of short-lived requests cannot starve a long-lived one.
 type pacer struct {

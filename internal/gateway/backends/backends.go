@@ -1,5 +1,6 @@
-// Package backends reports the health of the services' backends to operators, as status, metrics and alarms with
-// remedies. Package upstream tracks that health.
+// Package backends connects package upstream to the configuration and to operators. A [Dialer] translates the
+// configuration into addresses, dial paths and health probes. A [Monitor] reports the health of backends as status, metrics
+// and alarms with remedies.
 package backends
 
 import (

@@ -16,7 +16,7 @@ import (
 // listeners (a [Generation]) beside the old ones, and [Commit] switches between them.
 //
 // It binds the new addresses, which is the last step that can fail. It then pauses all event loops to activate the new
-// routes, for a time that grows with the number of routes but not of connections. Finally, package migration moves the
+// routes, for a time that grows with the number of routes but not of connections. Finally, a [Migration] moves the
 // open sessions. Requests in flight finish with the old services.
 
 // A Generation holds the services and listeners that were built from one configuration. A reload replaces them
@@ -102,7 +102,7 @@ func switchGenerations(old, next Generation, hooks Hooks) (pause time.Duration, 
 	return pause, nil
 }
 
-// retireRoutes marks each old route as replaced, so that package migration moves its sessions.
+// retireRoutes marks each old route as replaced, so that a [Migration] moves its sessions.
 func retireRoutes(old Generation, described []wire.Route, realms map[string]*wire.Realm) {
 	retired := RetiredRoutes(described, realms)
 	for i, route := range old.Services.Routes() {

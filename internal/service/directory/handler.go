@@ -1,7 +1,7 @@
 // Package directory serves the files below one directory over plain HTTP
 // (protocol.md §8.1, config.md §12.1 row "directory").
 //
-// Small files are in a [Memory], from where event loops answer ([Handler.Visit]) once they have looked
+// Small files are in a [Memory], from where event loops answer ([Handler.Serve]) once they have looked
 // whether the file on disk is still the same. A loop also reads small files from the page cache, and finds
 // the fallback and compressed copies in memory. Whatever may wait for the disk is done by [Handler.ServeHTTP]
 // in a goroutine, which leaves a long file to the loop again: see the packages httpadapter and download.
@@ -103,7 +103,7 @@ type Options struct {
 	// Secrets get 404, as if they did not exist; nil = none.
 	Secrets *Secrets
 
-	// Memory keeps small files for [Handler.Visit]; without one it leaves all requests to ServeHTTP.
+	// Memory keeps small files for [Handler.Serve]; without one it leaves all requests to ServeHTTP.
 	Memory *Memory
 
 	// Layout is that of the response heads.

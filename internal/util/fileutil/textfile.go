@@ -1,4 +1,7 @@
-// Package fileutil reads text as editors save it: with a byte order mark, in UTF-16 or a code page, with any line ends.
+// Package fileutil reads and writes special kinds of file: text in any encoding, output paths, the files of /proc, file
+// capabilities and files in memory.
+//
+// Text is read as editors save it: with a byte order mark, in UTF-16 or a code page, with any line ends.
 package fileutil
 
 import (

@@ -1,4 +1,5 @@
-// Package tasks has goroutines end with what they work for.
+// Package tasks has the helpers of background work: backoff, merged wake-ups, time slices, and a [Group] of goroutines that
+// end with their owner.
 //
 //	t := tasks.New()
 //	t.Go(func() { t.Pause(time.Second); ... })

@@ -1,10 +1,12 @@
-// Package fixed responds to every request with one configured redirect (protocol.md §8.6, config.md §12.1 row
+// Package fixed has the services that respond from their configuration alone: [Response] and [Redirect].
+//
+// A Redirect responds to every request with one configured redirect (protocol.md §8.6, config.md §12.1 row
 // "http.redirect").
 //
 // It runs on the event loops. The request's path and query can be appended to the location. The request affects the
 // host only where the location has an asterisk.
 //
-//	h, err := httpredirect.NewRedirect(httpredirect.RedirectOptions{Location: "https://www.example.com/"})
+//	h, err := fixed.NewRedirect(fixed.RedirectOptions{Location: "https://www.example.com/"})
 package fixed
 
 import (
