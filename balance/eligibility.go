@@ -10,10 +10,10 @@ import "slices"
 type basis uint8
 
 const (
-	onPolicy        basis = iota // The policy or the client's address leads there.
-	onLoad                       // The target is to relieve this member.
-	onCookie                     // The affinity cookie of a client that will be redirected names the target's member.
-	onProxiedCookie              // The cookie of a client that stays connected to this member does.
+	onPolicy        basis = iota // the policy, or the hash of the client's address, selects the target
+	onLoad                       // the target would take load off this member
+	onCookie                     // the affinity cookie names its member, and the client will be redirected
+	onProxiedCookie              // the affinity cookie names its member, and the client will be served here or relayed
 )
 
 func cookieBasis(isProxied bool) basis {
