@@ -123,7 +123,7 @@ func writeDraft(cmd *cobra.Command, file string, f newFlags, defaults conf.Defau
 		file = serviceFile
 		plan.Storage = serviceStorage
 	}
-	if err := plan.CheckKeyDirectory(filepath.Dir(file)); err != nil {
+	if err := plan.CheckSecrets(filepath.Dir(file)); err != nil {
 		return fmt.Errorf("--files: %w", err)
 	}
 	text, err := plan.Text()

@@ -60,7 +60,7 @@ func (f *filelessFlags) configure(o *conf.Options, notes io.Writer) (name string
 		o.Define["member"] = member
 	}
 	data, _ := f.dataPath() // prepareData reports the error if the directory is needed.
-	if err := p.CheckKeyDirectory(data); err != nil {
+	if err := p.CheckSecrets(data); err != nil {
 		return "", fmt.Errorf("--files: %w", err)
 	}
 	if p.NeedsKeyFile() || p.Secure() && !p.HasCertificate() {

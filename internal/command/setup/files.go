@@ -1,6 +1,7 @@
 package setup
 
 import (
+	"cmp"
 	"fmt"
 	"net/url"
 	"os"
@@ -39,11 +40,18 @@ func (b backEnd) DirectoryURI() string {
 	return u.String()
 }
 
-// CheckKeyDirectory fails if keys would be generated in dir, and that is among the files. The gateway refuses requests for
-// the keys that its configuration names, but dir may keep those of earlier configurations too.
-func (p *Plan) CheckKeyDirectory(dir string) error {
-	if (p.NeedsKeyFile() || p.Secure() && !p.HasCertificate()) && p.serves(dir) {
-		return fmt.Errorf("clients could download the private keys in %s; keep them outside of %s", resolved(dir), p.back.Directory)
+// CheckSecrets fails if a private key is among the files: one that was named, or one that will be stored in dir. The
+// gateway would refuse requests for that key, but not for the copies and earlier keys that are often kept beside it.
+func (p *Plan) CheckSecrets(dir string) error {
+	var secrets []string
+	for _, files := range p.certificate.Pairs {
+		secrets = append(secrets, cmp.Or(files.Key, files.File))
+	}
+	if p.NeedsKeyFile() || p.Secure() && !p.HasCertificate() {
+		secrets = append(secrets, dir)
+	}
+	if i := slices.IndexFunc(secrets, p.serves); i >= 0 {
+		return fmt.Errorf("clients could download the private keys in %s; keep them outside of %s", resolved(secrets[i]), p.back.Directory)
 	}
 	return nil
 }

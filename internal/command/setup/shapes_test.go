@@ -166,8 +166,17 @@ func TestFilesExposeNoPrivateKey(t *testing.T) {
 		t.Fatal(err)
 	}
 	for keys, exposed := range map[string]bool{".": true, "data": true, ".local/state": false, "..": false, "../other": false} {
-		if err := p.CheckKeyDirectory(filepath.Join(dir, keys)); (err != nil) != exposed {
+		if err := p.CheckSecrets(filepath.Join(dir, keys)); (err != nil) != exposed {
 			t.Errorf("keys in %s: %v", keys, err)
+		}
+	}
+	in := func(name string) string { return filepath.Join(dir, name) }
+	for files, exposed := range map[pair]bool{
+		{in("both.pem"), ""}: true, {in("../a.crt"), in("a.key")}: true, {in("a.crt"), in("../a.key")}: false,
+	} {
+		p.certificate.Pairs = []pair{files}
+		if err := p.CheckSecrets(in("..")); (err != nil) != exposed {
+			t.Errorf("%v: got %v, want an error: %t", files, err, exposed)
 		}
 	}
 }
