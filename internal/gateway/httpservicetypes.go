@@ -249,7 +249,7 @@ func (g builder) secrets() *directory.Secrets {
 	// The first generation is the current one, and so has no previous secrets.
 	secrets := directory.NewSecrets(check.SecretFilesOf(g.cfg), g.current.Load().services.secrets)
 	g.services.secrets = secrets
-	// Requests scan them too. This scan lets a key be recognized that is replaced before the first request.
+	// Requests for files wait for the first scan.
 	_ = g.require(missing.Resource{
 		Name: "the files with the gateway's secrets", Remedy: "make their file system respond; requests for files may wait meanwhile",
 		Open: func() error { secrets.Scan(); return nil },

@@ -81,6 +81,9 @@ func (g *Gateway) startTasks() {
 	g.hasServed.Store(true)
 	g.network.Configure(hostNetwork{g}.watched())
 	g.members.StartACME(g.acme)
+	if secrets := g.services.secrets; secrets != nil {
+		go secrets.Watch(g.tasks.Ctx) // Nothing waits for it, because a network file system may hang.
+	}
 	if g.backends.HasRooms() {
 		g.tasks.Go(func() {
 			_ = g.panics.Run("count of displaced clients", func() error { g.backends.WatchRooms(g.tasks.Ctx, g.traffic.Sessions); return nil })

@@ -5,7 +5,6 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
 
 	"github.com/kzfast/kzfast/conf"
 	"github.com/kzfast/kzfast/internal/certs"
@@ -65,57 +64,12 @@ func (l *SecretFiles) IsSecret(path string) (bool, error) {
 	return hasKey || err != nil, err
 }
 
-// AnyBelow reports whether dir has a secret, or will have one when a certificate is obtained.
-func (l *SecretFiles) AnyBelow(dir string) bool { return len(l.below(dir)) > 0 }
-
-// below returns the secret files and ACME folders that are in dir.
-func (l *SecretFiles) below(dir string) (paths []string) {
+// Folders returns the real paths of the folders below which the gateway stores new keys. Some may not exist.
+func (l *SecretFiles) Folders() (paths []string) {
 	for _, folder := range l.acmeFolders {
-		if isBelow(dir, folder) {
-			return append(l.namedBelow(dir), folder)
-		}
-		if isBelow(folder, dir) {
-			return append(l.namedBelow(dir), dir)
-		}
+		paths = append(paths, resolved(folder))
 	}
-	return l.namedBelow(dir)
-}
-
-func (l *SecretFiles) namedBelow(dir string) (paths []string) {
-	for path := range l.named {
-		if !isBelow(dir, path) {
-			continue
-		}
-		if isSecret, err := l.IsSecret(path); isSecret && err == nil {
-			paths = append(paths, path)
-		}
-	}
-	slices.Sort(paths)
 	return paths
-}
-
-// isBelow reports whether path is in dir, or leads there by symbolic links.
-func isBelow(dir, path string) bool { return len(namesIn(dir, path)) > 0 }
-
-// isVisible reports whether path is below dir, and has a name there that is not hidden as a dotfile.
-func isVisible(dir, path string) bool {
-	return slices.ContainsFunc(namesIn(dir, path), func(name string) bool { return name == "." || !isDotfile(name) })
-}
-
-func isDotfile(name string) bool {
-	return strings.Contains("/"+strings.TrimPrefix(name+"/", ".well-known/"), "/.")
-}
-
-// namesIn returns the slash-separated names below dir of path itself, and of the file that it leads to. The two differ in
-// a Kubernetes volume, whose files are links into a hidden folder.
-func namesIn(dir, path string) (names []string) {
-	dir = resolved(dir)
-	for _, place := range []string{filepath.Join(resolved(filepath.Dir(path)), filepath.Base(path)), resolved(path)} {
-		if name, err := filepath.Rel(dir, place); err == nil && filepath.IsLocal(name) {
-			names = append(names, filepath.ToSlash(name))
-		}
-	}
-	return names
 }
 
 // resolved returns the absolute path without symbolic links, as far as it exists.

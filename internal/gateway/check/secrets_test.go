@@ -1,6 +1,7 @@
 package check
 
 import (
+	"fmt"
 	"maps"
 	"os"
 	"path/filepath"
@@ -80,10 +81,13 @@ func TestEveryKindOfSecretIsListed(t *testing.T) {
 	maps.Copy(files, secret)
 	cfg, dir := loadFiles(t, files)
 	var got []string
-	for _, s := range SecretFilesOf(cfg).existing() {
-		name, _ := filepath.Rel(dir, s.path)
-		got = append(got, filepath.ToSlash(name))
+	for _, secrets := range SecretFilesOf(cfg).existing() {
+		for _, s := range secrets {
+			name, _ := filepath.Rel(dir, s.path)
+			got = append(got, filepath.ToSlash(name))
+		}
 	}
+	slices.Sort(got)
 	if want := slices.Sorted(maps.Keys(secret)); !slices.Equal(got, want) {
 		t.Errorf("got  %v\nwant %v", got, want)
 	}
@@ -119,5 +123,32 @@ func TestWarnings(t *testing.T) {
 				t.Errorf("got %v, want %q", got, c.want)
 			}
 		})
+	}
+}
+
+// Every stat of a path allocates, so the allocations bound the stats.
+func TestCostOfSecretWarningsIsLinear(t *testing.T) {
+	allocations := func(sites int) float64 {
+		files, includes := make(map[string]string), ""
+		for i := range sites {
+			name := fmt.Sprint("site", i)
+			files["www/"+name+"/index.html"] = ""
+			files["certificates/ca/"+name+"/host.key"] = privateKey
+			files[name+".xml"] = service(name, "directory", "<directory>file://{dir}/www/"+name+"</directory>")
+			includes += `<xi:include href="` + name + `.xml"/>`
+		}
+		files["gateway.xml"] = config(includes + "<security><kz:acme><kz:storage>.</kz:storage></kz:acme></security>")
+		cfg, _ := loadFiles(t, files)
+		if got := len(rootsOf(cfg)); got != sites {
+			t.Fatalf("got %d roots, want %d", got, sites)
+		}
+		return testing.AllocsPerRun(1, func() {
+			if got := append(SecretWarnings(cfg), SecretLinkWarnings(cfg)...); len(got) > 0 {
+				t.Errorf("got %v, want no warnings", got)
+			}
+		})
+	}
+	if few, many := allocations(10), allocations(80); many > 9*few {
+		t.Errorf("got %.0f allocations for 10 sites and %.0f for 80, want at most 9 times as many", few, many)
 	}
 }

@@ -3,9 +3,11 @@ package check
 import (
 	"fmt"
 	"io/fs"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 
 	"github.com/kzfast/kzfast/conf"
 )
@@ -16,6 +18,7 @@ const maxLinkSearchEntries = 20_000
 // A root is a directory whose files clients can request.
 type root struct {
 	dir       string
+	real      string // dir without symbolic links
 	subject   string // for messages
 	pos       conf.Pos
 	hidesDots bool
@@ -24,7 +27,8 @@ type root struct {
 func rootsOf(cfg *conf.Config) (roots []root) {
 	for s := range cfg.Started {
 		if d := s.Directory; d != nil {
-			roots = append(roots, root{d.Directory, fmt.Sprintf("service %q: <directory>", s.Name), s.Pos, !d.ServeDotfiles})
+			subject := fmt.Sprintf("service %q: <directory>", s.Name)
+			roots = append(roots, root{d.Directory, resolved(d.Directory), subject, s.Pos, !d.ServeDotfiles})
 		}
 	}
 	return roots
@@ -32,7 +36,27 @@ func rootsOf(cfg *conf.Config) (roots []root) {
 
 // exposes reports whether a request could name path.
 func (r root) exposes(path string) bool {
-	return isVisible(r.dir, path) || !r.hidesDots && isBelow(r.dir, path)
+	return slices.ContainsFunc(placesOf(path), func(place string) bool {
+		name, ok := nameIn(r.real, place)
+		return ok && !r.hides(name)
+	})
+}
+
+// hides reports whether the slash-separated name is hidden as a dotfile.
+func (r root) hides(name string) bool {
+	return r.hidesDots && name != "." && strings.Contains("/"+strings.TrimPrefix(name+"/", ".well-known/"), "/.")
+}
+
+// placesOf returns the real paths of path itself, and of the file that it leads to. The two differ in a Kubernetes
+// volume, whose files are links into a hidden folder.
+func placesOf(path string) []string {
+	return []string{filepath.Join(resolved(filepath.Dir(path)), filepath.Base(path)), resolved(path)}
+}
+
+// nameIn returns the slash-separated name of place in dir, and whether it is there. Both are real paths.
+func nameIn(dir, place string) (string, bool) {
+	name, err := filepath.Rel(dir, place)
+	return filepath.ToSlash(name), err == nil && filepath.IsLocal(name)
 }
 
 func (r root) warn(path, what string) conf.Diagnostic {
@@ -50,42 +74,73 @@ func (l *SecretFiles) describe(path string) string {
 
 // SecretWarnings reports the secrets whose paths lead into a directory that cfg serves.
 func SecretWarnings(cfg *conf.Config) (found conf.Diagnostics) {
-	l := SecretFilesOf(cfg)
-	for _, r := range rootsOf(cfg) {
-		for _, path := range l.below(r.dir) {
+	l, roots := SecretFilesOf(cfg), rootsOf(cfg)
+	if len(roots) == 0 {
+		return nil
+	}
+	named, folders := l.namedByFolder(), l.Folders()
+	for _, r := range roots {
+		for _, path := range named[r.real] {
+			if isSecret, err := l.IsSecret(path); isSecret && err == nil && r.exposes(path) {
+				found = append(found, r.warn(path, l.describe(path)))
+			}
+		}
+		for i, folder := range folders {
+			path := l.acmeFolders[i]
+			if _, isInside := nameIn(folder, r.real); isInside {
+				path = r.dir
+			}
 			if r.exposes(path) {
 				found = append(found, r.warn(path, l.describe(path)))
+				break
 			}
 		}
 	}
 	return found
 }
 
-// SecretLinkWarnings reports the secrets that [SecretWarnings] does not, and that clients could name all the same: by a link in a served
-// directory, or as the body of a response. It searches the directories.
+// namedByFolder returns the sorted paths of the named files, by the real path of each folder above them.
+func (l *SecretFiles) namedByFolder() map[string][]string {
+	below := make(map[string][]string)
+	for _, path := range slices.Sorted(maps.Keys(l.named)) {
+		for _, place := range placesOf(path) {
+			for folder := filepath.Dir(place); folder != place; place, folder = folder, filepath.Dir(folder) {
+				if known := below[folder]; len(known) == 0 || known[len(known)-1] != path {
+					below[folder] = append(known, path)
+				}
+			}
+		}
+	}
+	return below
+}
+
+// SecretLinkWarnings reports the secrets that [SecretWarnings] does not, and that clients could name all the same: by a
+// link in a served directory, or as the body of a response. It searches the directories.
 func SecretLinkWarnings(cfg *conf.Config) (found conf.Diagnostics) {
 	l, roots := SecretFilesOf(cfg), rootsOf(cfg)
 	secrets := l.existing()
 	for _, r := range roots {
-		outside := slices.DeleteFunc(slices.Clone(secrets), func(s secret) bool { return r.exposes(s.path) })
 		left := maxLinkSearchEntries / len(roots)
 		// What cannot be listed is skipped: the service refuses the secrets there too.
 		_ = fs.WalkDir(os.DirFS(r.dir), ".", func(name string, e fs.DirEntry, err error) error {
 			if left--; left < 0 || err != nil && e == nil {
 				return fs.SkipAll
 			}
-			path, isHidden := filepath.Join(r.dir, name), r.hidesDots && name != "." && isDotfile(name)
+			path, isHidden := filepath.Join(r.dir, name), r.hides(name)
 			if isHidden && e.IsDir() {
 				return fs.SkipDir
 			}
-			if s, ok := find(outside, path); ok && !isHidden {
+			paths := secrets.at(path)
+			if i := slices.IndexFunc(paths, func(s string) bool { return !r.exposes(s) }); i >= 0 && !isHidden {
+				s := paths[i]
 				found = append(found, r.warn(path, "a link to "+s+", "+l.describe(s)))
 			}
 			return nil
 		})
 	}
 	for _, body := range cfg.BodyFiles() {
-		if s, ok := find(secrets, body.Path); ok {
+		if paths := secrets.at(body.Path); len(paths) > 0 {
+			s := paths[0]
 			found = append(found, conf.Diagnostic{Pos: body.Pos, Rule: "S-10", Severity: conf.Warning, Text: fmt.Sprintf(
 				"clients get %s (%s) as the body of this response; name a file without secrets", s, l.describe(s))})
 		}
@@ -99,29 +154,38 @@ type secret struct {
 	info fs.FileInfo
 }
 
-func (l *SecretFiles) existing() (secrets []secret) {
+// A stamp is the same for all names of a file. Unlike an inode, it is known on Windows too.
+type stamp struct{ size, modified int64 }
+
+func stampOf(info fs.FileInfo) stamp { return stamp{info.Size(), info.ModTime().UnixNano()} }
+
+// A secretSet finds secrets without comparing a file with each of them.
+type secretSet map[stamp][]secret
+
+func (l *SecretFiles) existing() secretSet {
+	secrets := make(secretSet)
 	for _, path := range l.Candidates() {
 		info, err := os.Stat(path)
 		if err != nil {
 			continue
 		}
 		if isSecret, err := l.IsSecret(path); isSecret && err == nil {
-			secrets = append(secrets, secret{path, info})
+			secrets[stampOf(info)] = append(secrets[stampOf(info)], secret{path, info})
 		}
 	}
 	return secrets
 }
 
-// find returns the path of the secret that is the same file as path.
-func find(secrets []secret, path string) (string, bool) {
+// at returns the sorted paths of the secrets that are the same file as path.
+func (set secretSet) at(path string) (paths []string) {
 	info, err := os.Stat(path)
 	if err != nil {
-		return "", false
+		return nil
 	}
-	for _, s := range secrets {
+	for _, s := range set[stampOf(info)] {
 		if os.SameFile(s.info, info) {
-			return s.path, true
+			paths = append(paths, s.path)
 		}
 	}
-	return "", false
+	return paths
 }

@@ -37,9 +37,8 @@ func (h *Handler) errorPage(code int) ([]byte, bool) {
 	if h.errorPages == "" {
 		return nil, false
 	}
-	f, info, err := h.pageGuard.open(func() (*os.File, state, error) {
-		return withState(os.OpenInRoot(h.errorPages, strconv.Itoa(code)+".html"))
-	}, false)
+	name := strconv.Itoa(code) + ".html"
+	f, info, err := h.pageGuard.open(name, func() (*os.File, state, error) { return withState(os.OpenInRoot(h.errorPages, name)) })
 	if err != nil {
 		return nil, false
 	}

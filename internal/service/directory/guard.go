@@ -3,22 +3,19 @@ package directory
 import (
 	"errors"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
-	"sync/atomic"
-	"time"
+	"sync"
 )
 
 // A guard keeps the [Secrets] from being served out of one directory. A file is checked when it is opened, so one in the
-// [Memory] costs nothing. The secrets are scanned again for a file that has changed since the last scan, and otherwise once
-// in maxAge. That would miss a link or a folder that is switched to an older key, so they are scanned for every file if the
-// directory has a secret, or if the file may lie outside of it.
+// [Memory] costs nothing. It is checked against the last scan of the secrets, and a request waits for a new scan only if
+// the file is among the [suspects]. [Secrets.Watch] finds any other change.
 type guard struct {
 	secrets *Secrets // nil for none
 	dir     string
-
-	due     atomic.Int64 // when isClean is to be found out again, in nanoseconds since epoch
-	isClean atomic.Bool  // the path of no secret leads into dir
+	follows bool // Links may lead out of dir.
 }
 
 var (
@@ -32,8 +29,8 @@ const maxOpens = 8
 // An opener opens a regular file or a directory.
 type opener func() (*os.File, state, error)
 
-// open returns what open does, or errSecret. mayBeOutside says that it follows links out of the directory.
-func (g *guard) open(open opener, mayBeOutside bool) (*os.File, state, error) {
+// open returns what open does, or errSecret. name is the file that it opens.
+func (g guard) open(name string, open opener) (*os.File, state, error) {
 	if g.secrets == nil {
 		return open()
 	}
@@ -44,8 +41,11 @@ func (g *guard) open(open opener, mayBeOutside bool) (*os.File, state, error) {
 		if err != nil || info.isDir() {
 			return f, info, err
 		}
-		index := g.indexFor(info, mayBeOutside)
-		if index.has(info) {
+		if g.needsScan(name, info) {
+			g.secrets.Scan()
+		}
+		index := g.secrets.index.Load()
+		if index.has(info) || g.isCompressedSecret(name, g.secrets.Scan) {
 			_ = f.Close() // nothing was written
 			return nil, state{}, errSecret
 		}
@@ -59,44 +59,63 @@ func (g *guard) open(open opener, mayBeOutside bool) (*os.File, state, error) {
 	return nil, state{}, errUnsteady
 }
 
-// indexFor returns an index that is recent enough to judge file. It may wait for the disk.
-func (g *guard) indexFor(file state, mayBeOutside bool) *secretIndex {
-	now, due := int64(time.Since(epoch)), g.due.Load()
-	isDue := now >= due && g.due.CompareAndSwap(due, now+int64(maxAge))
-	if isDue {
-		g.isClean.Store(!g.secrets.list.AnyBelow(g.dir))
+// needsScan reports whether file may have become a secret since the last scan.
+func (g guard) needsScan(name string, file state) bool {
+	isOld := g.secrets.covers(file) // Ask first, so that the index is at least as recent as the answer.
+	index := g.secrets.index.Load()
+	switch {
+	case index.current == nil: // No scan has ended yet.
+		return true
+	case !isOld: // It may also have reused the inode of a secret that is gone.
+		return index.current[file.id()] || index.includesNew(filepath.Join(g.dir, name), file)
+	case g.follows:
+		names, _ := followLinks(filepath.Join(g.dir, name))
+		return index.includesOld(names...)
+	default: // Links need no look: any file that they lead to has been served under its own name.
+		return index.includesOld(nameOf(name))
 	}
-	if isDue || mayBeOutside || !g.isClean.Load() || !g.secrets.covers(file) {
-		g.secrets.Scan()
-	}
-	return g.secrets.index.Load()
 }
 
-// isPublic reports whether a file inside the directory is certain to be no secret. It does not wait, and so is for loops.
-func (g *guard) isPublic(name string, file state) bool {
+// isPublic reports whether a file inside the directory is certain to be no secret. It is for event loops: it never scans,
+// and looks only at a path that the kernel has just found in its cache.
+func (g guard) isPublic(name string, file state) bool {
 	if g.secrets == nil {
 		return true
 	}
+	g.follows = false // An event loop opens nothing outside of the directory.
 	_, isCompressed := cutCoding(name)
-	return !isCompressed && g.isClean.Load() && int64(time.Since(epoch)) < g.due.Load() && g.secrets.covers(file) && !g.knows(file)
+	return !isCompressed && !g.needsScan(name, file) && !g.knows(file)
 }
 
 // knows reports whether file was a secret at the last scan.
-func (g *guard) knows(file state) bool { return g.secrets != nil && g.secrets.index.Load().has(file) }
+func (g guard) knows(file state) bool { return g.secrets != nil && g.secrets.index.Load().has(file) }
 
-// isCompressedSecret reports whether place is NAME.gz or the like, beside a secret NAME: a build has compressed the whole folder.
-func (g *guard) isCompressedSecret(place string) bool {
-	original, isCompressed := cutCoding(place)
-	return isCompressed && g.knowsPlace(original)
+// filter returns a function that reports whether a listing has to omit a file. It scans at most once.
+func (g guard) filter() func(name string) bool {
+	if g.secrets == nil {
+		return func(string) bool { return false }
+	}
+	scan := sync.OnceFunc(g.secrets.Scan)
+	return func(name string) bool { return g.isSecret(name, scan) || g.isCompressedSecret(name, scan) }
 }
 
-// knowsPlace is knows for the file that place leads to.
-func (g *guard) knowsPlace(place string) bool {
-	if g.secrets == nil {
+// isCompressedSecret reports whether name is NAME.gz or the like, beside a secret NAME: a build has compressed the whole
+// folder.
+func (g guard) isCompressedSecret(name string, scan func()) bool {
+	original, isCompressed := cutCoding(name)
+	return isCompressed && g.isSecret(original, scan)
+}
+
+// isSecret reports whether name leads to a secret. It calls scan if the last one cannot tell.
+func (g guard) isSecret(name string, scan func()) bool {
+	s, ok := newStep(filepath.Join(g.dir, name), true)
+	if !ok || s.isDir() {
 		return false
 	}
-	s, ok := newStep(place, true)
-	return ok && g.knows(s.state)
+	if g.needsScan(name, s.state) {
+		scan()
+	}
+	return g.knows(s.state)
 }
 
 // cutCoding returns name without the extension of a precompressed file, and whether it has one.

@@ -1,6 +1,7 @@
 package directory
 
 import (
+	"context"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -8,28 +9,33 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 )
 
-// A pathList is a [SecretList] of fixed paths that counts its scans.
+// A pathList is a [SecretList] of fixed paths, and of the files in the subfolders of folders. It counts its scans.
 type pathList struct {
-	paths  []string
-	scans  atomic.Int32
-	onScan func()
+	paths   []string
+	folders []string
+	scans   atomic.Int32
+	onScan  func()
 }
 
 func (l *pathList) Candidates() []string {
 	if l.scans.Add(1); l.onScan != nil {
 		l.onScan()
 	}
-	return l.paths
+	paths := slices.Clone(l.paths)
+	for _, folder := range l.folders {
+		stored, _ := filepath.Glob(filepath.Join(folder, "*", "*"))
+		paths = append(paths, stored...)
+	}
+	return paths
 }
 
 func (*pathList) IsSecret(string) (bool, error) { return true, nil }
 
-func (l *pathList) AnyBelow(dir string) bool {
-	return slices.ContainsFunc(l.paths, func(path string) bool { return strings.HasPrefix(path, dir+"/") })
-}
+func (l *pathList) Folders() []string { return l.folders }
 
 func succeed(t *testing.T, errs ...error) {
 	t.Helper()
@@ -154,4 +160,101 @@ func TestPublicFilesCostNoScans(t *testing.T) {
 	if got := list.scans.Load() - before; got != 0 {
 		t.Errorf("got %d scans, want none", got)
 	}
+}
+
+// A request that does not scan neither costs more with more secrets, nor waits for their file system.
+func TestNoRequestScansSecretsOutsideOfTheDirectory(t *testing.T) {
+	t.Parallel()
+	for _, follows := range []bool{false, true} {
+		dir := tree(t, map[string]string{
+			"gateway.xml": "SECRET", "store/host/key": "SECRET", "shared/old": "", "web/old": "", "web/old.gz": "", "errors/404.html": "",
+		})
+		in := func(name string) string { return filepath.Join(dir, name) }
+		succeed(t, os.Symlink("../shared", in("web/shared")), os.Symlink("old", in("web/soft")), os.Link(in("web/old"), in("web/hard")))
+		list := &pathList{paths: []string{in("gateway.xml")}, folders: []string{in("store"), in("missing")}}
+		secrets := NewSecrets(list, nil)
+		age()
+		secrets.Scan()
+		h := newHandler(t, Options{Dir: in("web"), FollowLinks: follows, Indexes: true, ErrorPages: in("errors"), Secrets: secrets})
+		for _, name := range []string{"web/new", "web/new.gz", "shared/new", "errors/404.html"} {
+			succeed(t, os.WriteFile(in(name), []byte("new"), 0o600))
+		}
+		wantStatus(t, h, 200, "/old", "/old.gz", "/soft", "/hard", "/new", "/new.gz", "/")
+		wantStatus(t, h, 404, "/missing")
+		if follows {
+			wantStatus(t, h, 200, "/shared/old", "/shared/new", "/shared/")
+		}
+		if got := list.scans.Load() - 1; got != 0 {
+			t.Errorf("follows %t: got %d scans, want none", follows, got)
+		}
+
+		// A new hard link may be one to a new key, but one scan settles that for a whole deploy.
+		succeed(t, os.Link(in("web/new"), in("web/a")), os.Link(in("web/old"), in("web/b")))
+		age()
+		wantStatus(t, h, 200, "/", "/a", "/b")
+		if got := list.scans.Load() - 1; got != 1 {
+			t.Errorf("follows %t: got %d scans after a deploy of hard links, want 1", follows, got)
+		}
+	}
+}
+
+// Each secret appears after the last scan, with a single hard link.
+func TestNewSecretIsRefusedAndNotListed(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		link    string // the target of the secret tls/key before the scan
+		written string
+		relink  string // its target afterwards
+		request string
+	}{
+		"dangling link":            {link: "../web/k", written: "web/k", request: "/k"},
+		"new name in its folder":   {link: "../web/archive/1", written: "web/archive/2", relink: "../web/archive/2", request: "/archive/2"},
+		"its name in a new folder": {link: "1/key", written: "web/2/key", relink: "../web/2/key", request: "/2/key"},
+		"new folder of a store":    {link: "1/key", written: "web/store/host/k", request: "/store/host/k"},
+		"new store":                {link: "1/key", written: "web/later/host/k", request: "/later/host/k"},
+		"store with another path":  {link: "1/key", written: "web/mounted/host/k", request: "/mounted/host/k"},
+		"compressed":               {link: "../web/k", written: "web/k", request: "/k.gz"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			dir, err := filepath.EvalSymlinks(tree(t, map[string]string{
+				"tls/1/key": "SECRET", "web/archive/1": "", "web/store/a": "", "web/mounted/a": "", "web/k.gz": "SECRET",
+			}))
+			in := func(name string) string { return filepath.Join(dir, name) }
+			succeed(t, err, os.Symlink(c.link, in("tls/key")), os.Symlink("web/mounted", in("mount")))
+			list := &pathList{paths: []string{in("tls/key")}, folders: []string{in("web/store"), in("web/later"), in("mount")}}
+			age()
+			scanned := func() *Handler {
+				secrets := NewSecrets(list, nil)
+				secrets.Scan()
+				h := newHandler(t, Options{Dir: in("web"), Indexes: true, Secrets: secrets})
+				wantStatus(t, h, 200, "/store/a") // From now on, the event loop opens files too.
+				return h
+			}
+			files, listings := scanned(), scanned()
+			succeed(t, os.MkdirAll(filepath.Dir(in(c.written)), 0o700), os.WriteFile(in(c.written), []byte("SECRET"), 0o600))
+			if c.relink != "" {
+				succeed(t, os.Remove(in("tls/key")), os.Symlink(c.relink, in("tls/key")))
+			}
+			wantStatus(t, files, 404, c.request)
+			folder, file := filepath.Split(c.request)
+			if status, listing := getEveryWay(t, listings, folder); status != 200 || strings.Contains(listing, ">"+file+"<") {
+				t.Errorf("got %d %q, want a listing without %s", status, listing, file)
+			}
+		})
+	}
+}
+
+func TestWatchFindsAFileThatBecomesASecret(t *testing.T) {
+	t.Parallel()
+	dir := tree(t, map[string]string{"key": "SECRET", "web/a": "a"})
+	in := func(name string) string { return filepath.Join(dir, name) }
+	secrets := NewSecrets(&pathList{paths: []string{in("key")}}, nil)
+	secrets.Scan()
+	succeed(t, os.Remove(in("key")), os.Symlink("web/a", in("key")))
+	synctest.Test(t, func(t *testing.T) {
+		ctx, cancel := context.WithTimeout(t.Context(), maxAge*3/2)
+		defer cancel()
+		secrets.Watch(ctx)
+	})
+	wantStatus(t, newHandler(t, Options{Dir: in("web"), Secrets: secrets}), 404, "/a")
 }

@@ -179,8 +179,8 @@ func New(o Options) (*Handler, error) {
 		return nil, fmt.Errorf("directory: base %q: %w", o.Dir, err)
 	}
 	h.dir, h.files = dir, restricted(dir)
-	h.guard.secrets, h.guard.dir = o.Secrets, dir
-	h.pageGuard.secrets, h.pageGuard.dir = o.Secrets, o.ErrorPages
+	h.guard = guard{secrets: o.Secrets, dir: dir, follows: o.FollowLinks}
+	h.pageGuard = guard{secrets: o.Secrets, dir: o.ErrorPages}
 	if o.FollowLinks {
 		h.files = following(dir)
 	}
@@ -282,12 +282,7 @@ func (h *Handler) open(name string) (*os.File, state, int) {
 
 // openFile opens a directory, or a regular file that is no secret.
 func (h *Handler) openFile(name string) (*os.File, state, error) {
-	f, info, err := h.guard.open(func() (*os.File, state, error) { return withState(h.files.Open(name)) }, h.options.FollowLinks)
-	if err == nil && !info.isDir() && h.guard.isCompressedSecret(filepath.Join(h.dir, name)) {
-		f.Close()
-		return nil, state{}, errSecret
-	}
-	return f, info, err
+	return h.guard.open(name, func() (*os.File, state, error) { return withState(h.files.Open(name)) })
 }
 
 // withState adds the state to the result of an open, and refuses all but regular files and directories.

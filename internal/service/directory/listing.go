@@ -9,7 +9,6 @@ import (
 	"net/url"
 	"os"
 	"path"
-	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -48,9 +47,7 @@ func (h *Handler) items(name string, dir *os.File) ([]item, error) {
 	if err != nil {
 		return nil, err
 	}
-	if secrets := h.guard.secrets; secrets != nil {
-		secrets.Scan()
-	}
+	isSecret := h.guard.filter()
 	items := make([]item, 0, len(entries))
 	for _, e := range entries {
 		if e.Name()[0] == '.' && !h.dotFiles {
@@ -64,8 +61,7 @@ func (h *Handler) items(name string, dir *os.File) ([]item, error) {
 			}
 			it.dir, regular = info.isDir(), true
 		}
-		place := filepath.Join(h.dir, name, e.Name())
-		if it.dir || regular && !h.guard.knowsPlace(place) && !h.guard.isCompressedSecret(place) {
+		if it.dir || regular && !isSecret(path.Join(name, e.Name())) {
 			items = append(items, it)
 		}
 	}

@@ -42,7 +42,7 @@ func rawState(dir int, name string, flags int) (state, error) {
 	_, _, errno := unix.RawSyscall6(unix.SYS_STATX, uintptr(dir), uintptr(unsafe.Pointer(&path[0])), uintptr(flags|unix.AT_NO_AUTOMOUNT),
 		unix.STATX_BASIC_STATS, uintptr(unsafe.Pointer(&st)), 0)
 	nanos := func(t unix.StatxTimestamp) int64 { return t.Sec*1e9 + int64(t.Nsec) }
-	return state{uint32(st.Mode) & unix.S_IFMT, unix.Mkdev(st.Dev_major, st.Dev_minor), st.Ino, int64(st.Size), nanos(st.Mtime), nanos(st.Ctime)}, errorOf(errno)
+	return state{uint32(st.Mode) & unix.S_IFMT, st.Nlink, unix.Mkdev(st.Dev_major, st.Dev_minor), st.Ino, int64(st.Size), nanos(st.Mtime), nanos(st.Ctime)}, errorOf(errno)
 }
 
 // again returns the current state of the step's path, like [step.now], but with a raw system call. The path must have

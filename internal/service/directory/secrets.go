@@ -1,6 +1,7 @@
 package directory
 
 import (
+	"context"
 	"maps"
 	"slices"
 	"sync"
@@ -8,6 +9,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/kzfast/kzfast/internal/util/tasks"
 )
 
 // A SecretList says which files are secret. Its methods may wait for the disk.
@@ -16,8 +19,8 @@ type SecretList interface {
 	Candidates() []string
 	// IsSecret reports whether a candidate is secret. Unless there is an error, that holds until the file changes.
 	IsSecret(path string) (bool, error)
-	// AnyBelow reports whether the path of a secret leads into dir.
-	AnyBelow(dir string) bool
+	// Folders returns the real paths of the folders below which new secrets may appear. Some may not exist.
+	Folders() []string
 }
 
 // Secrets knows the files of a [SecretList] by device and inode, so that no name or link hides them. It is safe for any
@@ -36,6 +39,7 @@ type secretIndex struct {
 	candidates map[string]candidate // by path
 	current    map[fileID]bool
 	former     map[fileVersion]bool
+	suspects
 }
 
 // A candidate is what a path has led to.
@@ -44,6 +48,7 @@ type candidate struct {
 	isSecret  bool
 	isCertain bool          // false if the content could not be read
 	versions  []fileVersion // the latest secrets at this path, the oldest first
+	address
 }
 
 // maxVersions bounds the replaced files that are remembered for a path. A key that has been replaced may still be valid.
@@ -87,23 +92,37 @@ func (s *Secrets) Scan() {
 	for _, path := range s.list.Candidates() {
 		candidates[path] = s.examine(path, old.candidates[path])
 	}
-	if old.current == nil || !maps.EqualFunc(candidates, old.candidates, candidate.equals) {
-		s.index.Store(newSecretIndex(candidates))
+	stores := storesAt(s.list.Folders())
+	if old.current == nil || !maps.EqualFunc(candidates, old.candidates, candidate.equals) || !slices.Equal(stores, old.stores) {
+		s.index.Store(newSecretIndex(candidates, stores))
 	}
 	s.scanned.Store(began.UnixNano())
+}
+
+// Watch scans the secrets once in maxAge, until ctx ends. That finds the changes that no request suspects, and lets a
+// key be recognized after it has been replaced. A scan may outlast ctx if the file system hangs.
+func (s *Secrets) Watch(ctx context.Context) {
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-tasks.AfterAligned(maxAge):
+			s.Scan()
+		}
+	}
 }
 
 // examine returns what path leads to now. c is what it led to before.
 func (s *Secrets) examine(path string, c candidate) candidate {
 	now, _ := newStep(path, true)
 	if now.kind != unix.S_IFREG {
-		return candidate{versions: c.versions}
+		return candidate{versions: c.versions, address: addressOf(path)}
 	}
 	if now.state == c.state && c.isCertain {
 		return c
 	}
 	isSecret, err := s.list.IsSecret(path)
-	c.state, c.isSecret, c.isCertain = now.state, isSecret, err == nil
+	c.state, c.isSecret, c.isCertain, c.address = now.state, isSecret, err == nil, addressOf(path)
 	if version := now.fileVersion(); isSecret && err == nil && !slices.Contains(c.versions, version) {
 		c.versions = slices.Concat(c.versions[max(0, len(c.versions)+1-maxVersions):], []fileVersion{version})
 	}
@@ -111,11 +130,12 @@ func (s *Secrets) examine(path string, c candidate) candidate {
 }
 
 func (c candidate) equals(d candidate) bool {
-	return c.state == d.state && c.isSecret == d.isSecret && c.isCertain == d.isCertain
+	return c.state == d.state && c.isSecret == d.isSecret && c.isCertain == d.isCertain &&
+		c.folder == d.folder && slices.Equal(c.names, d.names)
 }
 
-func newSecretIndex(candidates map[string]candidate) *secretIndex {
-	x := &secretIndex{candidates, make(map[fileID]bool), make(map[fileVersion]bool)}
+func newSecretIndex(candidates map[string]candidate, stores []store) *secretIndex {
+	x := &secretIndex{candidates, make(map[fileID]bool), make(map[fileVersion]bool), newSuspects(candidates, stores)}
 	for _, c := range candidates {
 		if c.isSecret {
 			x.current[c.id()] = true

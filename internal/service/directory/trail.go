@@ -26,13 +26,14 @@ type step struct {
 // A state tells a file, link or directory from others, and from itself before a change.
 type state struct {
 	kind              uint32 // S_IFREG, S_IFDIR, S_IFLNK or another
+	links             uint32
 	device, inode     uint64
 	size              int64
 	modified, changed int64 // Unix nanoseconds
 }
 
 func stateOf(st *unix.Stat_t) state {
-	return state{uint32(st.Mode) & unix.S_IFMT, uint64(st.Dev), st.Ino, st.Size, st.Mtim.Nano(), st.Ctim.Nano()}
+	return state{uint32(st.Mode) & unix.S_IFMT, uint32(st.Nlink), uint64(st.Dev), st.Ino, st.Size, st.Mtim.Nano(), st.Ctim.Nano()}
 }
 
 func (s state) isDir() bool { return s.kind == unix.S_IFDIR }
