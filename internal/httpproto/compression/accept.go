@@ -93,7 +93,7 @@ func weigh(request []http1.Field) Accepted {
 			add(c)
 		}
 	}
-	for c := Gzip; c <= Brotli; c++ { // a client that says "*" is most likely to know the oldest
+	for c := Gzip; c <= Brotli; c++ { // oldest coding first, which a client that sent "*" most likely supports
 		if !named[c] {
 			add(c)
 		}

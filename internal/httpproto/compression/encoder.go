@@ -12,7 +12,8 @@ import (
 )
 
 const (
-	// PieceBytes is the most that is compressed at once. It takes about half a millisecond, and is the size of a zstd block.
+	// PieceBytes is the maximum number of bytes compressed in one step, which takes about half a millisecond. Each
+	// piece becomes one zstd block.
 	PieceBytes = 64 << 10
 	// gzipLevel is the highest cheap level: higher ones take much more time to save a few percent.
 	gzipLevel = 4
@@ -90,8 +91,9 @@ func (e *Encoder) appendDeflate(dst []byte, s *Stream, w *flate.Writer, before, 
 	return dst
 }
 
-// appendZstd compresses piece to a frame with one block, and appends only that block. It is valid anywhere in another
-// frame, because the library starts each block without repeat offsets: TestPiecesFormOneStream would notice a change.
+// appendZstd compresses piece into a zstd frame with one block, and appends only that block to dst. The block is valid
+// anywhere in another frame, because the library starts each block without repeat offsets. TestPiecesFormOneStream
+// checks that assumption.
 func (e *Encoder) appendZstd(dst, piece []byte) []byte {
 	if e.zstd == nil {
 		e.zstd = must(zstd.NewWriter(nil, zstd.WithEncoderLevel(zstd.SpeedFastest), zstd.WithWindowSize(PieceBytes),

@@ -12,9 +12,9 @@ var weakStart = []byte(`W/"`)
 
 // markTag returns the entity tag of a compressed response: "x" becomes W/"x-kz-gzip".
 //
-// The tag is weak because the compressed bytes depend on how the body arrives, so it never matches in If-Range. The mark
-// lets [restoreTags] undo the change, so that If-Match still works at a backend, which compares strongly. A weak tag
-// holds for any coding (RFC 9110 §8.8.1), and stays.
+// The result is weak, and so never matches in If-Range, because the compressed bytes depend on how the body arrives.
+// The suffix lets [restoreTags] undo the change, so that If-Match still works at a backend, which compares strongly. A
+// tag that is already weak is valid for any coding (RFC 9110 §8.8.1), and is returned unchanged.
 func markTag(tag []byte, c Coding) []byte {
 	switch {
 	case bytes.HasPrefix(tag, weakStart[:2]):

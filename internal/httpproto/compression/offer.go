@@ -28,7 +28,7 @@ type Offer struct {
 
 	AmbiguousRange bool // If-Range may stem from a compressed response: see [Offer.RejectsRange]
 
-	acceptsGzip bool // snapshots leave it out, since Coding is always acceptable
+	acceptsGzip bool // not saved in snapshots; a restored Offer falls back to Coding
 }
 
 // Negotiate returns the offer for a request, and restores the entity tags in its conditions: see [markTag]. A client
@@ -134,8 +134,8 @@ func splitMedia(contentType []byte) (kind, subtype []byte) {
 
 func suffixOf(subtype []byte) []byte { return subtype[bytes.LastIndexByte(subtype, '+')+1:] }
 
-// IsCompressible reports whether a media type is text, or a binary format without compression of its own. Event
-// streams are left out: they may carry bare tokens, which would grow.
+// IsCompressible reports whether a media type is text, or a binary format without compression of its own. It is false
+// for text/event-stream, whose events may be single words that compression would make larger.
 func IsCompressible(media []byte) bool {
 	kind, subtype := splitMedia(media)
 	switch {
@@ -145,7 +145,7 @@ func IsCompressible(media []byte) bool {
 		return http1.IsOneOf(subtype, "ttf", "otf", "collection")
 	case http1.EqualFold(kind, "image"):
 		return http1.IsOneOf(subtype, "svg+xml", "x-icon", "vnd.microsoft.icon", "bmp")
-	case len(subtype) >= len("grpc") && http1.EqualFold(subtype[:len("grpc")], "grpc"): // it has its own compression
+	case len(subtype) >= len("grpc") && http1.EqualFold(subtype[:len("grpc")], "grpc"): // gRPC compresses its messages itself
 		return false
 	}
 	return http1.IsOneOf(suffixOf(subtype), "json", "xml", "yaml", "x-yaml", "toml", "javascript", "x-javascript", "ecmascript",

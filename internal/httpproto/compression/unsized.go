@@ -10,8 +10,8 @@ import (
 // Flushing a piece costs about 6 bytes. In a streamed response, a JSON record saves more than that through its
 // [History], but a single word of generated text (a token) does not.
 const (
-	minRecordBytes = 64      // two such records also pay for the header and trailer of gzip
-	bulkBytes      = 2 << 10 // a first write of this size is not a token
+	minRecordBytes = 64      // two records of this size save more than gzip's header and trailer cost
+	bulkBytes      = 2 << 10 // a first write of this size is bulk data, not word-by-word text
 )
 
 // A Beginning is the part of a body without Content-Length that arrived together with the response head.

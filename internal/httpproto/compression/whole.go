@@ -15,7 +15,8 @@ type resettableWriter interface {
 	Reset(io.Writer)
 }
 
-// wholeEncoders pools the encoders of [Whole], by coding. Each takes several megabytes, which an unused pool releases.
+// wholeEncoders pools the encoders of [Whole], by coding. Each encoder takes several megabytes, so a sync.Pool lets the
+// garbage collector free the unused ones.
 var wholeEncoders = [...]sync.Pool{
 	Gzip: {New: func() any { return must(gzip.NewWriterLevel(nil, 7)) }},
 	Zstd: {New: func() any {

@@ -32,7 +32,7 @@ func ResemblesForwarding(name []byte) bool {
 // A Client is what the forwarding fields say about the client of one request. Its slices are borrowed.
 type Client struct {
 	Addr   netip.Addr
-	Local  netip.Addr // the address that the client connected to; unspecified behind a pipe or a tunnel
+	Local  netip.Addr // the address that the client connected to; unspecified for a pipe:// or tunnel client
 	Host   []byte     // the host that the client requested; empty if it named none, as HTTP/1.0 allows
 	Secure bool       // the client speaks TLS, with this gateway or with a proxy in front
 	// Relayed says that another member has passed the request on, and has written Addr into its X-Forwarded-For.

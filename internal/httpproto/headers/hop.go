@@ -7,7 +7,7 @@ import "github.com/kzfast/kzfast/internal/httpproto/http1"
 type Hop struct {
 	// hopByHop are the names of the hop-by-hop fields.
 	hopByHop []string
-	filter   NameFilter // a fast pre-check for ending
+	filter   NameFilter // quickly rules out most names that are not in hopByHop
 	// protected are the fields that pass even if Connection names them. Otherwise a sender could have the gateway remove
 	// what the receiver relies on.
 	protected []string
@@ -16,7 +16,8 @@ type Hop struct {
 }
 
 var (
-	// RequestHop and ResponseHop are for http.proxy, where a body passes in its own framing.
+	// RequestHop and ResponseHop list the hop-by-hop fields for http.proxy. It forwards a body with its original
+	// framing, so Content-Length and Transfer-Encoding are passed on.
 	RequestHop = newHop(Hop{
 		hopByHop:  []string{"HTTP2-Settings"},
 		protected: []string{"Via", "Host", "Content-Length", "Transfer-Encoding"}, protectsForwarding: true,

@@ -151,7 +151,8 @@ func (c hostCheck) filter(f http1.Field) (value, foreign []byte) {
 	return bytes.Join(elements, []byte(separator)), foreign
 }
 
-// filterElement is filter for one element of the list in the field with that name.
+// filterElement removes unaccepted hosts from one list element of the header with the given name. It returns the rest
+// of the element, and one removed host or nil.
 func (c hostCheck) filterElement(name, element []byte) (kept, foreign []byte) {
 	if !Alike(name, Forwarded) {
 		if c.isForeign(element) {

@@ -53,7 +53,8 @@ func (r *Rules) ApplyOwners(owners []Owner, c *Client) (fields []http1.Field) {
 	return fields
 }
 
-// NameTwoUsers reports whether r and its owners would name different users in one field. user is who has logged in at r.
+// NameTwoUsers reports whether r and owners conflict by putting different user names into the same header. user is the
+// user who logged in to the service of r.
 func (r *Rules) NameTwoUsers(owners []Owner, user string) bool {
 	for i := range owners {
 		o := &owners[i]

@@ -13,7 +13,7 @@ const RelayedClient = "Kz-Relayed-Client"
 
 // A Source is where a request comes from, for the fields [Edit].ClientIP and [Edit].Prefix. Its slice is borrowed.
 type Source struct {
-	Addr     netip.Addr    // the client's address; unspecified behind a pipe
+	Addr     netip.Addr    // the client's address; unspecified for a pipe:// client
 	Prefix   string        // see [StrippedPrefix]
 	Received []http1.Field // the fields of the request
 }
@@ -43,7 +43,7 @@ func (e *Edit) TrustsSender(s Source) bool {
 	if _, relayed := http1.Find(s.Received, RelayedClient); !relayed {
 		return true
 	}
-	// Without a cluster key, Addr is that of the member that relays the request.
+	// Without a cluster key, s.Addr is the address of the relaying member, so check the client's address as well.
 	value, _ := http1.Find(s.Received, ForwardedFor)
 	client, _ := netip.ParseAddr(string(value))
 	return isPrivate(client)
@@ -62,7 +62,7 @@ func (e *Edit) AppendSourceLines(dst []byte, s Source) []byte {
 		if full := e.appendSourceValue(line, name, s); len(full) > len(line) {
 			dst = append(full, "\r\n"...)
 		} else {
-			dst = full[:len(dst)] // keeps a buffer that has grown, or every request would allocate one
+			dst = full[:len(dst)] // drop the line but keep the grown buffer, to avoid an allocation per request
 		}
 	}
 	return dst

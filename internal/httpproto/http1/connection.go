@@ -46,7 +46,8 @@ func HasOption(options, name []byte) bool {
 		return false
 	}
 	for len(options) > 0 {
-		// Binary search. Of each option, it reads only enough to see whether the option is longer than name.
+		// Binary search in the comma-separated list. To bound the cost, read at most len(name)+1 bytes on each side of
+		// the middle.
 		middle := len(options) / 2
 		from, to := max(middle-len(name)-1, 0), min(middle+len(name)+1, len(options))
 		start, end := from+bytes.LastIndexByte(options[from:middle], ',')+1, indexFrom(options[:to], middle, ',')
@@ -55,7 +56,8 @@ func HasOption(options, name []byte) bool {
 			return true
 		case order < 0:
 			options = options[min(end+1, len(options)):]
-		// The option starts before from; the part that remains is still longer than name.
+		// The start of this long option lies outside the bytes examined. Cut at the middle instead: the fragment left
+		// over is longer than name, so it cannot match.
 		case start == from && from > 0:
 			options = options[:middle]
 		default:

@@ -5,7 +5,7 @@ import (
 	"slices"
 )
 
-// These methods change a parsed request, but not the bytes that it was parsed from.
+// The methods in this file change a parsed request, but not the bytes that it was parsed from.
 
 // DeleteHeader removes all lines of a header, which must not be one that affects framing.
 func (r *Request) DeleteHeader(name string) {

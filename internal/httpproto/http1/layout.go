@@ -17,7 +17,7 @@ const (
 
 var fieldClose = Field{Name: []byte("Connection"), Value: []byte("close")}
 
-// AddClose adds "Connection: close" where the layout has it, unless r says so already.
+// AddClose adds "Connection: close" at the position that r.Layout prescribes, unless r already has that header.
 func (r *Reply) AddClose() {
 	for i := range r.Fields {
 		if f := &r.Fields[i]; f.is("Connection") && ListHas(f.Value, "close") {

@@ -20,7 +20,7 @@ func (p *Progress) extends(b []byte, lim *Limits) bool {
 	switch p.run {
 	case valueByte:
 		return textEnd(added, 0) == len(added)
-	case takenByte: // the target is shorter than b
+	case takenByte: // inside the request target, whose length len(b) bounds
 		return len(b) <= lim.MaxTarget && consistsOf(added, takenByte)
 	}
 	return consistsOf(added, p.run)

@@ -11,7 +11,7 @@ var (
 	errExpansion error = Error{EnhanceYourCalm, "a header block repeats long names far beyond the size limit of a request"}
 )
 
-// The leading bits of HPACK's field representations (RFC 7541 §6) and of a Huffman-encoded string. See also indexed.
+// The leading bits of HPACK's field representations (RFC 7541 §6) and of a Huffman-encoded string (§5.2).
 const (
 	withIndexing   = 0x40
 	sizeUpdate     = 0x20

@@ -11,7 +11,7 @@ import (
 )
 
 const (
-	// windowBits is how many bits are decoded by one lookup: two letters or digits, in most cases.
+	// windowBits is how many input bits one table lookup decodes. They usually hold two letters or digits.
 	windowBits = 14
 	// shortestCode and longestCode bound the length of a Huffman code, in bits.
 	shortestCode, longestCode = 5, 30
@@ -24,8 +24,8 @@ type huffmanCode struct {
 	symbol byte
 }
 
-// A huffmanTable decodes up to two symbols at a time. Each lookup depends on the step of the one before, so the steps
-// have their own array, which fits the first-level cache.
+// A huffmanTable decodes up to two symbols per lookup. Each lookup must wait to learn how many bits the previous one
+// consumed, so those counts have their own array, steps, which fits in the L1 cache.
 type huffmanTable struct {
 	steps   [1 << windowBits]uint8 // symbols<<6 | bits; 0 if the first code is longer than the window
 	symbols [1 << windowBits][2]byte
@@ -76,7 +76,8 @@ func (t *huffmanTable) first(bits uint64) (huffmanCode, bool) {
 	return t.long[min(i, len(t.long)-1)], ok
 }
 
-// decodeShort decodes from bit offset at into out[n:], up to a long code or the last eight bytes. It returns both offsets.
+// decodeShort is the fast path of Huffman decoding. It decodes src, starting at the bit offset at, into out[n:], and
+// stops at a code longer than windowBits or when fewer than eight bytes remain. It returns the new n and at.
 func (t *huffmanTable) decodeShort(out, src []byte, n, at uint) (uint, uint) {
 	for at/8+8 <= uint(len(src)) {
 		bits := binary.BigEndian.Uint64(src[at/8:]) << (at % 8)

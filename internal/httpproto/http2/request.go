@@ -21,13 +21,13 @@ type Request struct {
 
 	limit  int
 	fault  string
-	pseudo [4][]byte // the pseudo-header values, by fieldKind; slices of values
+	pseudo [4][]byte // the pseudo-header values, indexed by fieldKind; they point into r.values
 	has    uint8     // one bit for each pseudo-header received
 	began  bool      // the request line is written
 	cookie []byte    // all cookie fields, joined
 
 	lines      []http1.Line // the header lines of Text
-	needsParse bool         // lines may differ from what a parser would find in Text
+	needsParse bool         // Text must be parsed in full, because r.lines may not match it
 
 	omitted  int // bytes of fields that count against the limit without being written
 	literals int // bytes that the literal fields have decoded to
@@ -108,7 +108,8 @@ func (r *Request) addPseudo(f field) {
 	r.pseudo[f.kind] = r.values[start:]
 }
 
-// requestLine writes the first line, and Host, once all pseudo headers have come.
+// requestLine writes the request line and the Host header, once all pseudo-headers have arrived. It reports false if
+// they are invalid.
 func (r *Request) requestLine() bool {
 	r.began = true
 	p := &r.pseudo
@@ -207,7 +208,7 @@ func (r *Request) End(ended bool) error {
 	if len(r.cookie) > 0 {
 		r.write("Cookie", r.cookie)
 		r.needsParse = r.needsParse || r.cookie[len(r.cookie)-1] == ' ' // the last cookie field was empty
-		r.cookie = r.cookie[:0]                                         // otherwise full would count the cookies twice
+		r.cookie = r.cookie[:0]                                         // so that r.full does not count the cookies twice
 	}
 	switch {
 	case r.fault != "":

@@ -13,7 +13,7 @@ import (
 // indexedStatuses are the statuses in the static table, in its order, starting at the index status.
 var indexedStatuses = [...]int{200, 204, 206, 304, 400, 404, 500}
 
-// indexedNames has the indexes of the names that our header blocks refer to, by the length of the name.
+// indexedNames holds the static table indexes of the header names that the encoder uses, grouped by name length.
 var indexedNames = func() (byLength [32][]uint8) {
 	for _, i := range []uint8{18, 20, 21, 22, 24, 25, 26, 27, 28, 29, 30, 31, 33, 34, 36, 44, 45, 46, 48, 52, 53, 54, setCookie, 56, 59, 60, 61} {
 		length := staticTable[i-1].nameLen

@@ -3,13 +3,14 @@ package http2
 import "golang.org/x/net/http2/hpack"
 
 const (
-	// maxTableSize is HPACK's default, which our settings leave alone.
+	// maxTableSize is the size limit of HPACK's dynamic table, in bytes. It is the protocol's default, which we never
+	// change.
 	maxTableSize = 4096
 	// entryOverhead is the number of bytes that a table entry counts in addition to its line (RFC 7541 §4.1).
 	entryOverhead = 32 - len(": \r\n")
 )
 
-// staticTable is RFC 7541 appendix A, as x/net decodes it.
+// staticTable is HPACK's static table (RFC 7541 appendix A), built by decoding each index with x/net's hpack package.
 var staticTable = func() (table [61]field) {
 	for i := range table {
 		fields, _ := hpack.NewDecoder(0, nil).DecodeFull([]byte{indexed | byte(i+1)})

@@ -15,7 +15,8 @@ type Evidence struct {
 	// Read is set for a GET or HEAD that is not an upgrade. A page can send these to its own host without an Origin, so
 	// refusing them would not stop DNS rebinding.
 	Read bool
-	// Listed says that a constraint names the origin, so its host name is not an attacker's.
+	// Listed is set if a cross-site constraint names the page's origin, so the page's host name cannot be an
+	// attacker's.
 	Listed bool
 }
 
