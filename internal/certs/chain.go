@@ -8,7 +8,8 @@ import (
 	"time"
 )
 
-// maxChain is longer than any real chain, and ends loops of cross-signed authorities.
+// maxChain limits the length of a certificate chain, so that CAs that cross-sign each other cannot cause an endless
+// loop. Real chains are shorter.
 const maxChain = 10
 
 // authorities is a pool of possible intermediate certificates.
@@ -62,13 +63,15 @@ func (a *authorities) chain(cert *x509.Certificate, now time.Time) []*x509.Certi
 	return chain
 }
 
-// rooted reports whether clients trust cert's issuer directly, in which case an expired cross-certificate only does harm.
+// rooted reports whether a trusted root has signed cert directly. If so, the chain can end at cert, and appending an
+// expired cross-certificate would only make clients reject it.
 func (a *authorities) rooted(cert *x509.Certificate, now time.Time) bool {
 	_, err := cert.Verify(x509.VerifyOptions{Roots: a.roots, CurrentTime: now, KeyUsages: []x509.ExtKeyUsage{x509.ExtKeyUsageAny}})
 	return err == nil
 }
 
-// expiryMargin is how long an issuer must remain valid to be preferred. Stores are polled every minute.
+// expiryMargin is how long an issuer's certificate must remain valid to be preferred for a chain. It is far longer than
+// the one-minute poll of a store, so a chain switches issuers before the old one expires.
 const expiryMargin = time.Hour
 
 // issuer returns the certificate that signed cert. Files often hold an authority's expired certificate next to its successor,

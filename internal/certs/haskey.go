@@ -2,7 +2,8 @@ package certs
 
 import "bytes"
 
-// MayHaveKey reports whether a file of certificates has a private key too, or is a store that password does not open.
+// MayHaveKey reports whether a certificate file may contain a private key. A key store that password does not open is
+// assumed to contain one.
 func MayHaveKey(file, password string) (bool, error) {
 	data, err := readFile(file)
 	if err != nil {

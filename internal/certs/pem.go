@@ -22,7 +22,8 @@ type block struct {
 // boundary matches a BEGIN or END line, even one that has lost a dash.
 var boundary = regexp.MustCompile(`^(-{1,5}) ?(BEGIN|END) ([A-Z0-9][A-Z0-9 #]*?) ?(-{1,5})`)
 
-// maxBoundary exceeds the longest boundary, and keeps the input short, on which Go's regexp is fast.
+// maxBoundary is how many bytes of a line are matched against the boundary pattern. Every BEGIN or END line fits, and
+// Go's regexp is faster on short input.
 const maxBoundary = 80
 
 // bareBase64 matches the start of a certificate or an RSA key.
@@ -47,7 +48,7 @@ func lineError(line int, format string, args ...any) error {
 type scanner struct {
 	text    []byte
 	at      int // offset after the last boundary
-	line    int // line number at the offset counted
+	line    int // the line number at the byte offset s.counted
 	counted int
 }
 

@@ -9,7 +9,8 @@ import (
 	"software.sslmate.com/src/go-pkcs12"
 )
 
-// readPKCS12 tries the library's three decoders: any number of RSA and ECDSA keys, one key of any type, Java trust stores.
+// readPKCS12 parses a PKCS #12 file into c. It tries three decoders of package pkcs12 in turn: for any number of RSA
+// and ECDSA keys, for a single key of any type, and for Java trust stores.
 func (c *contents) readPKCS12(data []byte, password string) error {
 	if !hasBoundedMAC(data, maxRounds) {
 		return errors.New("the PKCS12 store is damaged or not protected by a password; export it again with a password, or use PEM")

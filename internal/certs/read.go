@@ -152,7 +152,7 @@ func (c *contents) take(all []block) error {
 			if err := c.takeCertificates(b); err != nil {
 				return err
 			}
-		case b.kind == "EC PARAMETERS", b.kind == "DH PARAMETERS": // keys name their curve, and handshakes need none
+		case b.kind == "EC PARAMETERS", b.kind == "DH PARAMETERS": // ignored silently: TLS does not need these blocks
 		default:
 			c.skip(b.at, "a %s is not used here", b.kind)
 		}
@@ -234,7 +234,8 @@ func distrusted(rest []byte) string {
 	return ""
 }
 
-// purposesOfTLS are any, serverAuth and clientAuth (RFC 5280 §4.2.1.12).
+// purposesOfTLS are the extended key usages that allow TLS: anyExtendedKeyUsage, serverAuth and clientAuth (RFC 5280
+// §4.2.1.12).
 var purposesOfTLS = []asn1.ObjectIdentifier{{2, 5, 29, 37, 0}, {1, 3, 6, 1, 5, 5, 7, 3, 1}, {1, 3, 6, 1, 5, 5, 7, 3, 2}}
 
 // signedCertificates returns the certificates of a PKCS #7 file (RFC 2315 §9.1), which Windows calls .p7b.

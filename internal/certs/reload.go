@@ -36,7 +36,7 @@ type file struct {
 	o        Options
 	last     [sha256.Size]byte // hash of the data last read, and of the error, if any
 	contents contents          // the contents at the last successful read
-	data     [3][]byte         // the bytes that holds was parsed from: File, Key and PasswordFile
+	data     [3][]byte         // the bytes that contents was parsed from: File, Key and PasswordFile
 	err      error             // the error of the last read
 }
 
@@ -84,7 +84,7 @@ func (f *reloader) load(now time.Time, read reader) error {
 	var refused, updated []string
 	for _, x := range f.files {
 		isChanged := x.load(read)
-		// Treated as missing, since its writer will replace it.
+		// Treat a damaged file as missing if Options.Later says that a good one will be written.
 		if x.err != nil && x.o.Later && len(x.contents.pairs) == 0 {
 			if changed = changed || before == nil; isChanged {
 				f.s.log.Warn("stored certificate not used", "err", x.err)
@@ -121,7 +121,7 @@ func (f *reloader) load(now time.Time, read reader) error {
 				}
 			}
 		}
-		if why == nil { // otherwise the files alone would leave a host without a certificate
+		if why == nil { // do not save files that would leave a host without a usable certificate
 			f.saveContents()
 		}
 		f.s.current.Store(next)

@@ -206,9 +206,9 @@ func (n *snapshot) replaced(c *tls.Certificate, now time.Time) bool {
 	})
 }
 
-// retainUsable copies certificates from before for each host that has a usable one there and none in n. That happens when a
-// file is replaced by one that is for other hosts, has expired or is not valid yet. It checks hosts, and also the names
-// of n's unusable certificates, and returns the reason for each host affected.
+// retainUsable copies a host's certificates from the snapshot before into n if the host has a usable certificate only
+// in before. That happens when a replacement file is for other hosts, has expired or is not valid yet. It checks the
+// given hosts and the names in n's unusable certificates, and returns an error for each affected host.
 func (n *snapshot) retainUsable(before *snapshot, hosts []string, now time.Time) (why []error) {
 	hosts = slices.Clone(hosts)
 	for _, c := range n.list {

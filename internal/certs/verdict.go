@@ -9,11 +9,11 @@ import (
 // A State is a certificate's validity at one moment.
 type State int
 
-// The states, from best to worst. Clients reject Early and Expired.
+// The validity states of a certificate, from best to worst. Clients reject Early and Expired.
 const (
 	Good    State = iota
-	Month         // at most 30 days and a quarter of its lifetime left; ACME clients renew at a third
-	Week          // at most 7 days and a twelfth left
+	Month         // expires within 30 days and is in the last quarter of its lifetime, so ACME renewal is overdue
+	Week          // expires within 7 days and is in the last twelfth of its lifetime
 	Early         // not valid yet
 	Expired       // past its NotAfter
 )

@@ -24,8 +24,9 @@ var errInterrupted = errors.New("a reload or a stop has interrupted a validation
 // notOffered is the text by which to recognize acmez's untyped error for a challenge type that the CA does not offer.
 const notOffered = "no solvers available"
 
-// An attempt is one call of certmagic for one host, which makes at most one validation. It travels in the context, because
-// certmagic and acmez drop the types of errors and the headers of responses. It belongs to the host's goroutine.
+// An attempt holds the state of one call into certmagic for one host, which makes at most one ACME validation. It is
+// passed in the context, because certmagic and acmez discard error types and response headers. Only the host's
+// goroutine uses it.
 type attempt struct {
 	host       string
 	expires    time.Time // when the current certificate expires; zero without one
@@ -41,7 +42,8 @@ type attempt struct {
 
 type attemptKey struct{}
 
-// attemptOf returns the attempt of ctx, or a throwaway one.
+// attemptOf returns the attempt stored in ctx. If there is none, it returns a new attempt, so callers need no nil
+// check.
 func attemptOf(ctx context.Context) *attempt {
 	if a, ok := ctx.Value(attemptKey{}).(*attempt); ok {
 		return a
@@ -105,7 +107,8 @@ func (i *issuer) order(ctx context.Context, obtain func(map[string]acmez.Solver)
 		if kind == acme.ChallengeTypeDNS01 {
 			s = &dnsSolver{issuer: i, host: a.host}
 		}
-		// Given several solvers, acmez would validate with one after the other.
+		// Pass a single solver: acmez would try several in turn, and each failed validation counts against the CA's
+		// limit.
 		err = obtain(map[string]acmez.Solver{kind: countedSolver{s, i.storage}})
 		if err == nil || !strings.Contains(err.Error(), notOffered) {
 			break
@@ -127,12 +130,12 @@ func (a *attempt) outcome(ctx context.Context, s schedule, types []string, err e
 	case a.validated.IsZero():
 	case a.isAuthorized:
 		s.Challenge, s.Failures, s.Reason = a.presented, 0, ""
-	// Canceled by a reload or a shutdown.
+	// A reload or a shutdown canceled the order before the CA reported a result.
 	case errors.Is(ctx.Err(), context.Canceled) && !errors.As(err, new(acme.Problem)):
 		s, err = s.afterInterruptedValidation(), errInterrupted
 	default:
 		firstWait := firstRevalidation
-		// A name that does not resolve says nothing about the ports.
+		// Try the next challenge type, which uses another port, unless the CA could not resolve the name at all.
 		if p, ok := errors.AsType[acme.Problem](err); ok && len(types) > 1 && p.Resource != nil && p.Type != acme.ProblemTypeDNS {
 			s.Challenge, firstWait = types[(slices.Index(types, a.presented)+1)%len(types)], otherChallengeWait
 		}

@@ -22,7 +22,7 @@ type bundle struct {
 	Key   []byte `json:"key"`
 	Meta  []byte `json:"meta"`
 
-	// Set by parse.
+	// The parse method sets the following fields.
 	leaf     *x509.Certificate
 	obtained int64 // the time from obtainedMark, or 0
 }

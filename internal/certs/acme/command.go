@@ -26,7 +26,7 @@ type command struct {
 	timeout  time.Duration
 	log      *slog.Logger
 	running  chan struct{} // one run at a time, since a script may rewrite a whole zone
-	starting chan struct{} // taken to start the program, and by [Manager.HoldCommands]
+	starting chan struct{} // a lock, held while the program is being started and by [Manager.HoldCommands]
 }
 
 func newCommand(path string, timeout time.Duration, log *slog.Logger) *command {

@@ -13,9 +13,9 @@ import (
 	"github.com/mholt/acmez/v3/acme"
 )
 
-// UsesDNS reports whether host is validated by DNS-01. That requires a DNS command. It then applies to names in the
-// domain of a wildcard host, and to all names if the CA can reach neither port 80 nor port 443. The command may be
-// unable to change the zones of other names.
+// UsesDNS reports whether host is validated by DNS-01, which requires a DNS command. DNS-01 is used for names in the
+// domain of a wildcard host, and for all names if the CA can reach neither port 80 nor port 443. Other names do not use
+// it, because the command may have no access to their zones.
 func (o *Options) UsesDNS(host string) bool {
 	return o.DNSCommand != "" && (!o.HTTP && !o.TLS || slices.ContainsFunc(o.Hosts, func(h string) bool {
 		domain, isWildcard := strings.CutPrefix(h, "*.")
@@ -25,7 +25,8 @@ func (o *Options) UsesDNS(host string) bool {
 
 func (o *Options) dnsTimeout() time.Duration { return cmp.Or(o.DNSTimeout, 2*time.Minute) }
 
-// attemptLimit returns the timeout of one attempt, which also bounds how long others wait for its claim and its lock.
+// attemptLimit returns the timeout of one attempt to obtain a certificate. It also bounds how long other members and
+// processes wait for that attempt.
 func (o *Options) attemptLimit() time.Duration {
 	if o.DNSCommand == "" {
 		return lookLimit
@@ -83,7 +84,7 @@ func (i *issuer) removeLeftover(ctx context.Context, host string) error {
 	if i.o.DNSCommand == "" || !i.storage.Exists(ctx, i.recordKey(host)) {
 		return nil
 	}
-	if err := i.storage.lockFile(ctx, orderLock+host); err != nil { // the order may be another process's, and still running
+	if err := i.storage.lockFile(ctx, orderLock+host); err != nil { // another process may still be using the record
 		return err
 	}
 	i.removeStoredRecord(ctx, host)

@@ -9,12 +9,12 @@ import (
 
 var errReceived = errors.New("another member has supplied the certificate")
 
-// elect waits until this member may order a certificate for host, or fails with errReceived or errDeferred. The caller
-// withdraws the claim in any case.
+// elect waits until this member may order a certificate for host. It fails with errReceived if another member supplies
+// the certificate, or with errDeferred during a backoff. The caller must withdraw the claim in every case.
 //
-// A member wins if it has set its claim and then finds no other. So of two members that reach each other, at most one wins.
-// If claims meet, the higher rank withdraws. A claim ends with its member, and there is no quorum: each side of a
-// partition has a winner.
+// A member sets a claim on the host, and wins if it then finds no other member's claim. So of two members that reach
+// each other, at most one wins. If two claims conflict, the member with the higher rank withdraws. A claim disappears
+// when its member stops. There is no quorum, so each side of a partition has a winner.
 func (r *replica) elect(ctx context.Context, host string) error {
 	if r.schedule(host).wait() > 0 {
 		return errDeferred
@@ -63,7 +63,8 @@ func (r *replica) poll(ctx context.Context, host string) []reply {
 	return r.fetchAll(ctx, members, host)
 }
 
-// setClaim sets or withdraws the claim to host. A claim lapses, so that a member whose disk hangs does not block the others.
+// setClaim sets or withdraws this member's claim to order the certificate of host. A claim expires, so that a member
+// whose disk hangs does not block the other members.
 func (r *replica) setClaim(host string, claimed bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

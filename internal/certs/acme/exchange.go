@@ -15,7 +15,7 @@ type request struct {
 	Host      string           `json:"host,omitempty"` // empty for all
 	Versions  map[string]int64 `json:"versions,omitempty"`
 
-	// Release 1.4.0 neither sends nor reads these.
+	// Members that run release 1.4.0 neither send nor read the following fields, so the fields may be empty.
 	Obtained  map[string]int64    `json:"obtained,omitempty"` // breaks ties between equal versions
 	Schedules map[string]schedule `json:"schedules,omitempty"`
 }
@@ -79,7 +79,8 @@ func (r *replica) respond(q request) response {
 	return a
 }
 
-// fetch adopts what member has for host, or for all hosts if that is empty. It returns the member's claim to host.
+// fetch asks member for newer certificates and schedules of host, or of all hosts if host is empty, and stores them. It
+// returns the member's rank if that member wants to order the certificate of host, and otherwise "".
 func (r *replica) fetch(ctx context.Context, member, host string) (claim string, err error) {
 	for {
 		q := r.request(host)

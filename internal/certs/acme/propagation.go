@@ -36,8 +36,8 @@ func newDNSView(address string) dnsView {
 	return dnsView{resolver, func(server string) *net.Resolver { return resolverAt(net.JoinHostPort(server, "53"), resolver) }}
 }
 
-// resolverAt returns a resolver that sends all queries to the server at address. The resolver names resolves a host
-// name in address.
+// resolverAt returns a resolver that sends all queries to the DNS server at address. If address contains a host name,
+// it is looked up with names.
 func resolverAt(address string, names *net.Resolver) *net.Resolver {
 	return &net.Resolver{PreferGo: true, Dial: func(ctx context.Context, network, _ string) (net.Conn, error) {
 		return (&net.Dialer{Resolver: names}).DialContext(ctx, network, address)
@@ -50,7 +50,8 @@ func (v dnsView) recordName(ctx context.Context, host string) string {
 	defer cancel()
 	domain := strings.TrimSuffix(strings.TrimPrefix(host, "*."), ".") + "."
 	name := challengeLabel + domain
-	// A wildcard CNAME, such as one for a load balancer, also matches the name until the TXT record exists. It delegates nothing.
+	// Follow a CNAME only if a nonexistent name does not have the same target. Otherwise it is a wildcard CNAME, such
+	// as for a load balancer, which stops matching once the TXT record exists.
 	if target := v.canonical(ctx, name); target != name && target != v.canonical(ctx, "_no-such-name."+domain) {
 		return target
 	}
@@ -79,7 +80,7 @@ func (v dnsView) servers(ctx context.Context, name string) map[string]*net.Resol
 		if v.canonical(ctx, name) != name { // the response would describe the zone of the alias's target
 			continue
 		}
-		found, _ := v.resolver.LookupNS(ctx, name) // most names are not the apex of a zone
+		found, _ := v.resolver.LookupNS(ctx, name) // ignore the error: only a zone's apex has NS records
 		for _, ns := range found {
 			all[ns.Host] = v.at(ns.Host)
 		}

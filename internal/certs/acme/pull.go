@@ -25,8 +25,8 @@ func (m *Manager) IsFetching() bool {
 	}
 }
 
-// follow pulls certificates from each member whose revision changes, until ctx ends. A member that finds no other waits
-// for [discovery], counted from when it was last known to be cut off.
+// follow fetches certificates from each member whose revision changes, until ctx ends. If a starting member finds no
+// other members, its initial fetch ends only [discovery] after it was last known to be cut off from the cluster.
 func (r *replica) follow(ctx context.Context) {
 	began, finish := time.Now(), sync.OnceFunc(func() { close(r.fetched) })
 	defer finish()
@@ -75,8 +75,8 @@ func (r *replica) pull(ctx context.Context, members map[string]string) (complete
 	return complete
 }
 
-// sharers returns the revision of each member that shares certificates, and "" for each that has yet to say whether it
-// does. alone reports that no other member uses ACME. moved is closed at the next change.
+// sharers returns the revision of each other member that shares certificates, or "" for a member that has not yet
+// announced whether it does. alone reports that no other member uses ACME. moved is closed when the result changes.
 func (b *board) sharers() (members map[string]string, alone bool, moved <-chan struct{}) {
 	b.mu.Lock()
 	defer b.mu.Unlock()

@@ -54,7 +54,7 @@ func lockKey(name string) string { return path.Join("locks", certmagic.StorageKe
 func (s *storage) isHeld(ctx context.Context, name string) bool {
 	var lock lockTimes
 	if text, err := s.Load(ctx, lockKey(name)); err != nil || json.Unmarshal(text, &lock) != nil {
-		return false // certmagic deals with it
+		return false // certmagic handles a missing or unreadable lock file
 	}
 	if time.Since(cmp.Or(lock.Updated, lock.Created)) < staleLock {
 		return true

@@ -18,7 +18,7 @@ type replica struct {
 	log      *slog.Logger
 	logged   throttle.Throttle
 	board    *board
-	rank     string                   // the lowest wins an election
+	rank     string                   // breaks ties when members elect who orders a certificate; the lowest wins
 	received map[string]chan struct{} // for each of our hosts, signaled when a certificate or a schedule arrives
 	polls    chan struct{}            // a semaphore for the elections that are polling other members
 	fetched  chan struct{}            // closed when the initial fetch from the other members is over

@@ -18,8 +18,8 @@ const (
 	revalidation = failureWindow / maxFailures
 )
 
-// The first failure in an hour is followed by a short wait. The next four waits share the rest of the hour, so the first
-// must leave each of them, and the order that follows it, within 15 minutes.
+// The waits after the first failed validation in an hour. They are short, but not too short: the CA's hourly limit
+// spreads the next four waits over the rest of the hour, and each of those, with its order, must fit into 15 minutes.
 const (
 	firstRevalidation = 2 * time.Minute
 	// otherChallengeWait applies if another type of challenge may work, as behind a load balancer that forwards only port 80.
@@ -33,8 +33,9 @@ const interruptionWait = 5 * time.Second
 const validationTime = 30 * time.Second
 
 const (
-	// weekOfFailures is the count of consecutive failed validations after which attempts become daily. Let's Encrypt pauses
-	// an account after 1,152, and forgives one each day.
+	// weekOfFailures is the number of consecutive failed validations after which the gateway tries only once a day.
+	// Let's Encrypt pauses an account after 1,152 consecutive failures and forgives one a day, so daily attempts never
+	// reach that limit.
 	weekOfFailures = int(7 * 24 * time.Hour / revalidation)
 	// maxRetryAfter caps a CA's Retry-After.
 	maxRetryAfter = 7 * 24 * time.Hour
@@ -63,7 +64,8 @@ func (s schedule) counting(end time.Time) schedule {
 	return s
 }
 
-// earliest returns the first time from t on at which a validation is not the sixth in an hour.
+// earliest returns the first time at or after t when another validation fits within the CA's limit of five failures per
+// hour.
 func (s schedule) earliest(t time.Time) time.Time {
 	if free := s.Recent[0].Add(failureWindow); free.After(t) {
 		return free
@@ -94,8 +96,8 @@ func (s schedule) afterFailedValidation(began time.Time, firstWait time.Duration
 	return s
 }
 
-// evenWait returns the shortest interval at which validations can go on failing within the CA's limit. The nth of them must
-// wait until the nth oldest of the recent ones is an hour old.
+// evenWait returns the shortest constant interval between future validations that stays within the CA's hourly limit
+// even if they all fail. The nth future validation must wait until the nth entry of s.Recent is an hour old.
 func (s schedule) evenWait() (wait time.Duration) {
 	for i, end := range s.Recent {
 		wait = max(wait, time.Until(end.Add(failureWindow))/time.Duration(i+1))
@@ -130,10 +132,10 @@ func (s schedule) isPlausible() bool {
 // wait returns how long orders are still held back. It is not positive if they are not.
 func (s schedule) wait() time.Duration { return time.Until(s.Next) }
 
-// retry returns how long this member waits after its attempt has failed. failed counts its earlier attempts that the
-// schedule did not account for, such as those that never reached the CA. left is the remaining lifetime of the certificate,
-// and not positive without a valid one.
-// The wait after such attempts doubles, but stays short while the certificate is missing or about to expire.
+// retry returns how long this member waits after a failed attempt. If the schedule imposes no wait, as when the CA was
+// unreachable, the wait doubles with failed, the number of such earlier attempts, but stays short while the certificate
+// is missing or about to expire. left is the certificate's remaining lifetime, and is not positive without a valid
+// certificate.
 func (s schedule) retry(failed int, left time.Duration) time.Duration {
 	share := max(left/10, 0)
 	switch {

@@ -21,8 +21,9 @@ type storage struct {
 	replica *replica
 }
 
-// Lock implements [certmagic.Locker]. The lock file still excludes other processes that share the folder. The claim
-// outlasts Unlock: see [Manager.maintain]. The lock for an order is refused while the host's schedule forbids one.
+// Lock implements [certmagic.Locker]. Every lock takes a lock file, which excludes other processes that share the
+// directory. The lock for an order also requires winning the cluster's election, and is refused while the host is in
+// backoff. Unlock does not withdraw the election claim; [Manager.maintain] does.
 func (s *storage) Lock(ctx context.Context, name string) error {
 	host, isOrder := strings.CutPrefix(name, orderLock)
 	if !isOrder {
@@ -62,7 +63,7 @@ func (s *storage) syncSchedule(ctx context.Context, host string) {
 	if latest := s.replica.schedule(host); latest.Changed.After(stored.Changed) {
 		text, _ := json.Marshal(latest) // strings, numbers and plausible times always encode
 		if err := s.Store(ctx, key, text); err != nil {
-			s.replica.log.Debug("backoff not saved", "host", host, "err", err) // a member that cannot write orders nothing
+			s.replica.log.Debug("backoff not saved", "host", host, "err", err) // harmless: without a writable disk, this member places no orders
 		}
 	}
 }
