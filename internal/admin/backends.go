@@ -15,8 +15,9 @@ import (
 	"github.com/kzfast/kzfast/internal/util/unixsock"
 )
 
-// drainBackend drains a backend on every member that uses it, since a restart affects them all, or only on the member
-// given by the query parameter member. A backend such as localhost differs between hosts, so other hosts are skipped.
+// drainBackend handles a request to drain a backend. It drains the backend on every member that uses it, since
+// restarting the backend affects them all, unless the query parameter "member" selects one member. For a host-local
+// backend such as localhost, members on other hosts are skipped.
 func (s steering) drainBackend(r *http.Request) (any, error) {
 	var req struct {
 		BackEnd  string `json:"backEnd"`
@@ -43,7 +44,8 @@ func (s steering) drainBackend(r *http.Request) (any, error) {
 	replies := s.changeEach(r, users.self, users.others, req, what, func() (api.Done, error) {
 		return api.Done{Text: req.BackEnd + " gets no new clients; " + then, BackEnd: req.BackEnd}, s.o.Steering.DrainBackEnd(req.BackEnd, req.Service, deadline, req.Force)
 	})
-	// Only the member that the operator called shares the drain, since only it knows that no member has refused.
+	// Only the member that the operator called publishes the drain to the cluster, because only that member knows that
+	// no other member refused it.
 	if s.isShared(r, req.BackEnd) && access.Operator(r.Context()).Via != api.ViaMember && isAgreed(replies) {
 		s.o.Steering.SharedDrains().ShareDrain(req.BackEnd, req.Service, deadline)
 	}
@@ -72,7 +74,8 @@ func (s steering) undrainBackend(r *http.Request) (any, error) {
 		}
 		return done, err
 	})
-	// Every member shares the undrain, because the operator may have called a member whose release does not share.
+	// Every member publishes the undrain to the cluster, because the member that the operator called may run an older
+	// release that does not publish it.
 	if s.isShared(r, req.BackEnd) && slices.ContainsFunc(replies, succeeded) {
 		s.o.Steering.SharedDrains().ShareUndrain(req.BackEnd, req.Service)
 	}
@@ -99,14 +102,16 @@ func isAgreed(replies []reply[api.Done]) bool {
 type backendUsers struct {
 	self   bool
 	others []api.Member
-	// outdated has errors for members that use the address's backend, but are too old to list its addresses.
+	// outdated has an error for each member that uses the backend, but runs a release too old to drain a single
+	// address.
 	outdated []reply[api.Done]
 }
 
 var errNoAddresses = errors.New("its release cannot drain a single address: upgrade it first")
 
-// usersOf returns the members on which any service, or the given one, uses the backend or address uri. With orGone,
-// this member is also included if uri is a drained address that is no longer in DNS.
+// usersOf returns the members that use uri, which names a backend or one of its addresses. If service is not empty,
+// only that service counts. With orGone, this member is also included if uri is a drained address that is no longer in
+// DNS.
 func (s steering) usersOf(r *http.Request, uri, service string, orGone bool) (users backendUsers, err error) {
 	self, others, err := s.scope(r, "all")
 	if err != nil {

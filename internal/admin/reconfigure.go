@@ -11,7 +11,7 @@ import (
 	"github.com/kzfast/kzfast/internal/admin/metrics"
 )
 
-// Reconfigure switches s to a new generation of the gateway. It takes the views, the metrics and the access rules from
+// Reconfigure applies a reloaded configuration to s. It takes the data sources, the metrics and the access rules from
 // o. Listeners, event streams, logins and history are unchanged.
 func (s *Server) Reconfigure(o Options) {
 	o.complete()
@@ -20,7 +20,7 @@ func (s *Server) Reconfigure(o Options) {
 	s.Control.Reconfigure(o.Users, o.TokenFile, o.Hosts)
 }
 
-// current forwards each call to the views of the server's latest generation.
+// current forwards each call to the data sources, such as [Sessions], of the most recently loaded configuration.
 type current struct{ atomic.Pointer[generation] }
 
 type generation struct {
@@ -28,7 +28,8 @@ type generation struct {
 	removed *metrics.Baseline // the counters of objects that reloads have removed
 }
 
-// follow stores o as the first generation of c, and returns a copy of o whose views all forward through c.
+// follow stores o in c as the initial configuration. It returns a copy of o whose data sources forward through c, so
+// that they stay up to date after a reload.
 func (c *current) follow(o Options) Options {
 	c.Store(&generation{Options: o})
 	o.Members, o.Services, o.Balancer, o.Sessions, o.Tunnels, o.Settings, o.Steering = c, c, c, c, c, c, c

@@ -13,8 +13,9 @@ import (
 
 // A Scanner is a [Sessions] that can continue a listing where it stopped.
 type Scanner interface {
-	// Scan calls visit, on event loops, for the sessions from an offset on until it returns false. It returns the offset
-	// at which to continue, or nil at the end. After an error visit may still be running.
+	// Scan calls visit for each session, starting at the offset from, until visit returns false. It returns the offset
+	// at which to continue, or nil at the end. visit runs on event loops, and may still be running after Scan has
+	// returned an error.
 	Scan(ctx context.Context, from selection.Offset, visit func(*api.Session) bool) (next *selection.Offset, err error)
 }
 
@@ -27,8 +28,8 @@ func (c *current) Scan(ctx context.Context, from selection.Offset, visit func(*a
 	return own.Scan(ctx, from, visit)
 }
 
-// scan serves one unsorted page of the cluster's sessions. A page comes from a single member: the one in the cursor, or
-// else the next by ID.
+// scan serves one unsorted page of the cluster's sessions. Each page comes from a single member: the member that the
+// cursor names or, if it has left, the member with the next higher ID.
 func (s sessions) scan(r *http.Request, own Scanner) (any, error) {
 	scan, err := selection.NewScan(r.URL.Query(), time.Now())
 	if err != nil {

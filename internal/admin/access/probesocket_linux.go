@@ -18,15 +18,15 @@ func ListenForProbes(path string) (net.Listener, error) {
 	return net.Listen("unix", socketPrefix()+filepath.Base(path))
 }
 
-// FindProbes returns the abstract socket that stands in for the one at path, or "" if there is none. If path is "", it returns
-// the socket of the only gateway.
+// FindProbes returns the name of the abstract socket that replaces the admin socket at path, or "" if there is none. If
+// path is "", it returns the socket of the container's gateway, provided that exactly one has such a socket.
 func FindProbes(path string) string {
 	prefix, only := socketPrefix(), ""
 	if path != "" {
 		only = prefix + filepath.Base(path)
 	} else {
 		table, _ := os.ReadFile("/proc/net/unix")
-		found := make(map[string]bool) // the table also lists a socket once per connection
+		found := make(map[string]bool) // a set, because /proc/net/unix repeats a socket for each connection
 		for line := range strings.Lines(string(table)) {
 			if i := strings.Index(line, prefix); i >= 0 {
 				only = strings.TrimSpace(line[i:])

@@ -10,5 +10,5 @@ import (
 // ListenForProbes fails, because only Linux has abstract sockets.
 func ListenForProbes(string) (net.Listener, error) { return nil, errors.ErrUnsupported }
 
-// FindProbes returns "".
+// FindProbes always returns "", because only Linux has abstract sockets.
 func FindProbes(string) string { return "" }

@@ -24,13 +24,13 @@ type socketFile struct {
 	all      *inherit.Listeners
 	listener atomic.Pointer[net.UnixListener]
 
-	mu     sync.Mutex  // guards the fields below; taken before the lock of all
+	mu     sync.Mutex  // guards the fields below; lock it before calling methods of s.all
 	file   fs.FileInfo // the socket file of listener, or nil
 	lock   lock
 	closed bool
 }
 
-// listenSocket opens the socket at path, or inherits it.
+// listenSocket opens the Unix socket at path, or inherits it from the previous process after a binary upgrade.
 func listenSocket(path string, all *inherit.Listeners) (*socketFile, error) {
 	if err := CheckSocketPath(path); err != nil {
 		return nil, err
@@ -59,7 +59,7 @@ func listenSocket(path string, all *inherit.Listeners) (*socketFile, error) {
 	return s, nil
 }
 
-// claim checks the socket's directory and takes the lock, unless it is held already.
+// claim checks that the socket's directory is private, and locks the socket's lock file unless s already holds it.
 func (s *socketFile) claim() (err error) {
 	if err := ensurePrivateDir(filepath.Dir(s.path)); err != nil || s.lock.isHeld() {
 		return err
@@ -108,7 +108,8 @@ func (s *socketFile) Accept() (net.Conn, error) {
 // Addr implements [net.Listener].
 func (s *socketFile) Addr() net.Addr { return s.listener.Load().Addr() }
 
-// Close implements [net.Listener]. It removes the socket and the lock, unless they are another process's by now.
+// Close implements [net.Listener]. It removes the socket file and the lock file, unless another process has replaced
+// them.
 func (s *socketFile) Close() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -139,7 +140,7 @@ func isListening(path string) bool {
 func isOwnSocket(path string) bool {
 	c, err := net.DialUnix("unix", nil, &net.UnixAddr{Name: path})
 	if err != nil {
-		return errors.Is(err, syscall.EAGAIN) // commands have queued up during the upgrade
+		return errors.Is(err, syscall.EAGAIN) // a full backlog: admin commands queued up during the upgrade
 	}
 	defer c.Close()
 	return !isOtherProcess(c)
@@ -155,7 +156,7 @@ func removeStale(path string) error {
 		return err
 	case info.Mode().Type() != fs.ModeSocket:
 		return errors.New("the file exists and is not a socket; set another path in <kz:admin.socket>")
-	case isListening(path): // its lock may have been removed
+	case isListening(path): // a running gateway whose lock file was removed
 		return ErrBusy
 	}
 	return os.Remove(path)

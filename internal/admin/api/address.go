@@ -8,8 +8,8 @@ import (
 // An Address is one address that the name of a backend resolves to.
 type Address struct {
 	URI string `json:"uri"` // the backend's URI, with the address in place of the host name
-	// State is one of a backend's states, or "unused" if the name works only in its other address family, or "retired"
-	// if the address is no longer in DNS but still has clients.
+	// State takes the same values as a backend's state, and two more: "unused" if the backend is reachable only over
+	// the other IP version, and "retired" if the address is no longer in DNS but still has clients.
 	State    string `json:"state"`
 	Reason   string `json:"reason,omitempty"`
 	Sessions int    `json:"sessions"` // open connections
@@ -26,25 +26,26 @@ type BackEndTraffic struct {
 	Errors  uint64  `json:"errors"`  // failed connection attempts, lost connections and 5xx responses
 }
 
-// PinnedSessions says that a drained backend still gets the sticky sessions that it has issued.
+// PinnedSessions describes the sticky sessions that are still routed to a backend while it is drained.
 type PinnedSessions struct {
 	Until    time.Time `json:"until,omitzero"` // absent without a deadline
 	Requests uint64    `json:"requests"`       // requests that these sessions have sent during drains
 }
 
-// NamesAddress reports whether typed is the URI of an [Address], with or without its path.
+// NamesAddress reports whether typed, an operator's input, refers to the [Address] with the given uri. The operator may
+// leave out the path.
 func NamesAddress(typed, uri string) bool {
 	isRoot := strings.HasSuffix(typed, "/") && strings.Count(typed, "/") == 3
 	return typed == uri || isRoot && strings.HasPrefix(uri, typed)
 }
 
-// Rows returns the backend as a whole, followed by its addresses.
+// Rows returns the table rows for a backend: one for the backend as a whole, then one for each of its addresses.
 func (t *Target) Rows() []Address {
 	whole := Address{URI: t.URI, State: t.State, Reason: t.Reason, Sessions: t.Sessions, Sent: t.Sent, LastMinute: t.LastMinute, Pinned: t.Pinned}
 	return append([]Address{whole}, t.Addresses...)
 }
 
-// Find returns the row that uri names.
+// Find returns the entry of [Target.Rows] that uri refers to: the backend itself, or one of its addresses.
 func (t *Target) Find(uri string) (row Address, ok bool) {
 	for i, a := range t.Rows() {
 		if a.URI == uri || i > 0 && NamesAddress(uri, a.URI) {

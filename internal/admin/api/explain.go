@@ -26,7 +26,7 @@ type Inquiry struct {
 // An Outcome is what the gateway would do with a request.
 type Outcome string
 
-// The outcomes.
+// The possible outcomes of a request that the gateway is asked to explain.
 const (
 	OutcomeForward     Outcome = "forward"     // forwarded to a backend
 	OutcomeFile        Outcome = "file"        // served from a file of a directory service
@@ -66,7 +66,7 @@ type AcceptMatch struct {
 	URI     string `json:"uri"`
 	Service string `json:"service"`
 	Config  string `json:"config"`
-	Result  string `json:"result"` // wins, owner, loses
+	Result  string `json:"result"` // "wins", "loses", or "owner" if only its access rules apply
 	Reason  string `json:"reason,omitempty"`
 }
 

@@ -50,7 +50,7 @@ func (e nonZero) Value(m *Metric, v float64, labels ...string) {
 // reload has removed. Adding it to the live counts keeps every counter monotonic. It is immutable, and nil is empty.
 type Baseline struct {
 	series []baseSeries
-	epoch  int // how many baselines have come before it
+	epoch  int // the number of earlier baselines; each call of Next adds 1
 }
 
 type baseSeries struct {
@@ -62,8 +62,8 @@ type baseSeries struct {
 // maxOrphans bounds the series of a baseline that no source emits any more. The oldest are dropped.
 const maxOrphans = 2000
 
-// Next returns the baseline that brings the counts of sources up to before. before must have been read from the
-// previous sources together with b.
+// Next returns a new baseline that, added to the counts of sources, yields the totals in before, so that no counter
+// appears to drop. before must be the result of reading the previous sources together with b.
 func (b *Baseline) Next(before []KeptSeries, sources ...Source) *Baseline {
 	b = cmp.Or(b, new(Baseline))
 	next, live := &Baseline{epoch: b.epoch + 1}, gather(sources)

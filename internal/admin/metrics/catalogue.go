@@ -10,7 +10,7 @@ var (
 	Sizes     = []float64{64, 128, 256, 512, 1 << 10, 2 << 10, 4 << 10, 8 << 10, 16 << 10, 32 << 10, 64 << 10, 128 << 10, 256 << 10, 512 << 10, 1 << 20}
 )
 
-// The process.
+// Metrics of the gateway process and its configuration.
 var (
 	BuildInfo         = gauge("build_info", "Build information; always 1. compat is the latest KAAZING Gateway release whose configurations and clients are supported.", "version", "revision", "goversion", "compat")
 	RingLoops         = gauge("io_uring_loops", "Event loops that send through io_uring. 0 if the system, a seccomp filter or KZFAST_SENDS rules it out.")
@@ -22,7 +22,7 @@ var (
 	UpgradeGeneration = gauge("upgrade_generation", "Number of in-place reloads and upgrades of the process.")
 )
 
-// Listeners and TLS.
+// Metrics of listeners and TLS.
 var (
 	ListenerConnections      = gauge("listener_connections", "Open client connections.", "listener", "transport")
 	ListenerConnectionsTotal = counter("listener_connections_total", "Accepted connections.", "listener", "transport")
@@ -38,7 +38,7 @@ var (
 	CertificateLifetime      = gauge("tls_certificate_lifetime_seconds", "Whole validity period of the certificate that expires first in a chain.", "store", "alias")
 )
 
-// HTTP.
+// Metrics of HTTP requests.
 var (
 	HTTPRequests        = counter("http_requests_total", "Completed HTTP requests, including upgrades.", "service", "transport", "code")
 	HTTPRequestDuration = histogram(Delays, "http_request_duration_seconds", "Latency from request headers to response headers.", "service", "transport")
@@ -48,7 +48,7 @@ var (
 	HTTPCORSRejected    = counter("http_cors_rejected_total", "Requests rejected because of their origin.", "service")
 )
 
-// Sessions, over any transport.
+// Metrics of client sessions, over any transport.
 var (
 	Sessions           = gauge("sessions", "Open sessions.", "service", "type", "transport", "side")
 	ClientSessions     = gauge("client_sessions", "Open sessions of clients, in all services. It is present before the first client, as an autoscaler needs.")
@@ -81,7 +81,7 @@ var (
 	SessionsLimit      = gauge("sessions_limit", "Session limit of a service; 0 if it has none.", "service")
 )
 
-// Backends and services.
+// Metrics of backends and services.
 var (
 	UpstreamConnections     = gauge("upstream_connections", "Open connections to a backend.", "service", "upstream")
 	UpstreamConnects        = counter("upstream_connects_total", "Connection attempts to a backend. result: ok, refused, timeout, tls, other.", "service", "upstream", "result")
@@ -114,7 +114,7 @@ var (
 	BroadcastFanout         = counter("broadcast_fanout_total", "Broadcast deliveries: messages times subscribers.", "service")
 )
 
-// Tunnels.
+// Metrics of reverse tunnels.
 var (
 	TunnelUp             = gauge("tunnel_up", "Whether a name has a tunnel that takes clients. end: outer, inner. place is the tunnel endpoint.", "end", "place", "name")
 	Tunnels              = gauge("tunnels", "Tunnels per name. peer is the remote gateway's name or address, or other beyond 32 per name. state: up, draining, silent, refused.", "end", "place", "name", "peer", "state")
@@ -128,7 +128,7 @@ var (
 	TunnelReconnects     = counter("tunnel_reconnects_total", "Reconnects of multiplexed tunnels that kept their clients.", "end", "place")
 )
 
-// Security.
+// Metrics of logins and other security checks.
 var (
 	AuthAttempts        = counter("auth_attempts_total", "Authentication attempts. result: ok (even if a role is missing), denied, error (authentication server unreachable), expired.", "realm", "scheme", "result")
 	AuthDuration        = histogram(Delays, "auth_duration_seconds", "Authentication latency.", "realm")
@@ -136,7 +136,7 @@ var (
 	SessionTimeouts     = counter("session_timeouts_total", "Sessions closed because their login expired.", "realm")
 )
 
-// The balancer.
+// Metrics of the balancer service.
 var (
 	BalancerRedirects = counter("balancer_redirects_total", "Clients routed to a target. via: http, handshake, wse, sse (redirects), relay (through this member), here (served locally).", "balance_uri", "target", "via")
 	BalancerNoTarget  = counter("balancer_no_target_total", "Clients for whom there was no target.", "balance_uri", "secure")
@@ -150,7 +150,7 @@ var (
 	BalancerMemberAvoided = gauge("balancer_member_avoided", "Whether balancers avoid a member. reason: failing (it fails its clients), unreached (redirected clients do not arrive).", "member_id", "reason")
 )
 
-// The cluster.
+// Metrics of the cluster.
 var (
 	ClusterInfo            = gauge("cluster_info", "Identity of this member; always 1.", "cluster", "member_id", "instance_key")
 	ClusterMembers         = gauge("cluster_members", "Members by state, including this member.", "state")
@@ -176,7 +176,7 @@ var (
 	ClusterKeys            = gauge("cluster_keys", "Number of cluster keys loaded.")
 )
 
-// Management.
+// Metrics of the management interfaces, alarms, logging and shutdown.
 var (
 	ManagementSessions = gauge("management_sessions", "Open management sessions. kind: snmp, ui, api.", "kind")
 	ManagementRequests = counter("management_requests_total", "Management requests.", "kind", "op", "result")

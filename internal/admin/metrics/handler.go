@@ -33,7 +33,7 @@ func Handler(c *panics.Catcher, sources ...Source) *Exporter {
 	process.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	encode := promhttp.HandlerForTransactional(gatherer{c, sources, x.limiter, process}, promhttp.HandlerOpts{
 		EnableOpenMetrics: true, MaxRequestsInFlight: 4, ErrorHandling: promhttp.HTTPErrorOnError, ErrorLog: &scrapeErrorLogger{log: c.Logger},
-		DisableCompression: true, // so that slicedWriter comes before the compressor
+		DisableCompression: true, // gzhttp compresses instead, so that compression is time-sliced too
 	})
 	compress, err := gzhttp.NewWrapper(gzhttp.EnableZstd(false))
 	if err != nil {
@@ -45,7 +45,7 @@ func Handler(c *panics.Catcher, sources ...Source) *Exporter {
 	return x
 }
 
-// Snapshot returns the counters and histograms for a snapshot.
+// Snapshot returns the current counters and histograms, so that the next process can continue them after an upgrade.
 func (x *Exporter) Snapshot() []KeptSeries { return x.limiter.snapshot(Read(x.sources...)) }
 
 // Restore makes x export each series as the previous process did: under its own labels, or within "other". It must be

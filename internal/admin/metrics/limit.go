@@ -19,8 +19,9 @@ const (
 	summed                    // summed into "other"
 )
 
-// A limiter applies maxSeries to counters and histograms. A series stays where scrapes have shown its counts, because moving
-// them into or out of "other" would look like traffic or like a reset.
+// A limiter caps each counter and histogram at maxSeries series, and sums the excess into a series labeled "other".
+// Once a scrape has reported a series' counts, the series never moves into or out of "other", because Prometheus would
+// see the move as a burst of traffic or a counter reset.
 type limiter struct {
 	mu      sync.Mutex // held while a scrape gathers
 	scrapes uint64
@@ -68,7 +69,8 @@ func (l *limiter) gather(s *scrape, sources []Source) {
 	}
 }
 
-// at returns the series to which values with these labels are added. Their key must be in s.key.
+// at returns the series that accumulates the values of m with these labels during the scrape s. The caller must have
+// put the labels' map key in s.key.
 func (l *limiter) at(s *scrape, m *Metric, labels []string) *series {
 	r := l.rosterOf(m)
 	e := r.entries[string(s.key)]
@@ -90,7 +92,8 @@ func (l *limiter) at(s *scrape, m *Metric, labels []string) *series {
 	return e.excess
 }
 
-// dropEnded forgets the series that s lacks. What they have added to "other" stays there.
+// dropEnded forgets the series that no source emitted during the scrape s. Their past contributions remain in the
+// series "other", so that it does not decrease.
 func (r *roster) dropEnded(s *scrape) {
 	for key, e := range r.entries {
 		if s.slicer.Step(); e.scrape == s.limiter.scrapes {
@@ -104,7 +107,8 @@ func (r *roster) dropEnded(s *scrape) {
 	}
 }
 
-// admit gives the free slots to series that have added nothing to "other" so far.
+// admit exports further series under their own labels until maxSeries is reached. Only series that have not yet
+// contributed to the sum "other" qualify.
 func (r *roster) admit(s *scrape) {
 	for _, e := range r.candidates {
 		if r.shown < maxSeries && !slices.Equal(e.excess.labels, r.ended.labels) {

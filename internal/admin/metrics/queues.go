@@ -1,6 +1,6 @@
 package metrics
 
-// Overload.
+// Metrics of the queues in which TLS handshakes and logins wait during an overload.
 var (
 	TLSQueueLength  = gauge("tls_queue_length", "TLS handshakes that wait for a processor.", "listener")
 	TLSQueueDelay   = gauge("tls_queue_delay_seconds", "How long the oldest waiting TLS handshake has waited. From 0.25 on, the newest is served first.", "listener")

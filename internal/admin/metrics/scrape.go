@@ -12,7 +12,7 @@ import (
 type scrape struct {
 	series map[*Metric]map[string]*series
 	slicer *tasks.Slicer
-	key    []byte // see find
+	key    []byte // the map key of the labels last passed to find
 	memory memory
 
 	limiter *limiter // nil if maxSeries does not apply
@@ -114,8 +114,8 @@ func (s *scrape) Histogram(m *Metric, counts []uint64, sum float64, labels ...st
 	v.sum += sum
 }
 
-// gather returns every series of the sources, without time slices and without the limit on counters. It is for a
-// [Baseline], which must compare series one by one: two sums of "other" may cover different series.
+// gather returns every series of the sources at once, without summing excess counters into "other". A [Baseline] needs
+// the individual series, because the sums "other" before and after a reload may cover different series.
 func gather(sources []Source) *scrape {
 	s := newScrape()
 	s.gather(sources)

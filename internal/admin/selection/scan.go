@@ -26,13 +26,13 @@ type Scan struct {
 // An Offset is a position among the sessions of one member.
 type Offset struct {
 	Loop int
-	Left int // sessions of that loop that are still to come
+	Left int // how many sessions of that event loop remain to be scanned
 }
 
 // Start is the offset of a member's first session.
 var Start = Offset{Left: math.MaxInt32}
 
-// A ScanCursor is a position among the sessions of a cluster, whose members follow each other by id.
+// A ScanCursor is a position among the sessions of a cluster. Members are scanned in the order of their IDs.
 type ScanCursor struct {
 	Member string
 	At     Offset
