@@ -7,7 +7,7 @@ package auth
 // that has expired at its own issuer is merely unknown to the others.
 type Denial uint8
 
-// The denials.
+// The reasons for refusing a login, ordered from the earliest failed check to the latest.
 const (
 	NoCredentials Denial = iota + 1
 	UnreadableCredentials

@@ -33,10 +33,10 @@ type JWT struct {
 	Logger *slog.Logger // nil discards log lines
 
 	flight  singleflight.Group
-	fetched atomic.Pointer[keyState] // stored only within flight
+	fetched atomic.Pointer[keyState] // written only inside a call of flight, so by one goroutine at a time
 	missing missingKeys
 
-	mu     sync.Mutex // guards said
+	mu     sync.Mutex // guards warned
 	warned map[string]bool
 }
 
@@ -56,7 +56,7 @@ func (j *JWT) state() keyState {
 
 const (
 	keysAge        = 15 * time.Minute // how long keys are cached, and so how long a withdrawn key stays valid
-	keysPause      = 10 * time.Second // minimum time between two fetches, whatever keys tokens name
+	keysPause      = 10 * time.Second // minimum time between fetches, even if tokens name unknown keys
 	maxKeySetBytes = 1 << 20          // maximum size of a key set, in bytes
 	clockSkew      = 30 * time.Second // tolerated difference between the issuer's clock and ours
 )

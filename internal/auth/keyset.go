@@ -15,8 +15,8 @@ import (
 type keySet struct {
 	fetch uint64 // number of the fetch that returned the set; see [missingKeys]
 
-	verifiers []verifier // immutable, as is skipped
-	skipped   []string   // why other keys are not used
+	verifiers []verifier // the usable keys; immutable
+	skipped   []string   // why each unusable key was skipped; immutable
 
 	verified boundedMap[grant] // verified tokens, by their hash
 }

@@ -6,7 +6,7 @@ import (
 	"sync"
 )
 
-// errKeyPending is for a token whose key may have been published since the last fetch.
+// errKeyPending means that a token's signing key is unknown, but the issuer may have published it since the last fetch.
 var errKeyPending = errors.New("the token's signing key is unknown, and the issuer's keys have not been fetched again yet")
 
 // maxMissingKeys bounds the unknown keys that clients can make the gateway remember. A forgotten key becomes pending
@@ -64,7 +64,8 @@ func (m *missingKeys) addWithdrawn(previous, latest *keySet) {
 	}
 }
 
-// isConfirmedBy reports whether set, which lacks key, was fetched after the key was first named.
+// isConfirmedBy reports whether set, which lacks key, proves that the issuer does not have that key. It does if its
+// fetch began after a token first named the key.
 func (m *missingKeys) isConfirmedBy(key keyName, set *keySet) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()

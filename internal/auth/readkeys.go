@@ -128,7 +128,7 @@ func (k *publicKey) parse() (key any, err error) {
 	default:
 		return nil, fmt.Errorf("its type %q is not supported", k.Type)
 	}
-	var chain [][]byte // base64 in the set (RFC 7517 §4.7)
+	var chain [][]byte // json.Unmarshal decodes the base64 certificates of x5c (RFC 7517 §4.7)
 	if k.N+k.X+k.K == "" && json.Unmarshal(k.X5C, &chain) == nil && len(chain) > 0 {
 		c, err := x509.ParseCertificate(chain[0])
 		if err != nil {

@@ -25,7 +25,7 @@ type Remote struct {
 	Logger *slog.Logger // nil for none
 
 	logs          throttle.Throttle
-	isNameAssumed atomic.Bool // the use of the client's own name has been logged
+	isNameAssumed atomic.Bool // the fallback to the user name that the client sent has been logged
 }
 
 // ErrNoUser is wrapped in the error for a server that has accepted a token without naming its user.
