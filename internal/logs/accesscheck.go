@@ -16,7 +16,8 @@ func CheckAccess(target string) error {
 	if target == "" || target == stdout {
 		return nil
 	}
-	// A gateway can open its own /proc/1/fd/1 even if its preflight process cannot.
+	// Skip paths such as /proc/1/fd/1: the gateway can open its own descriptors, even if the preflight process that
+	// runs this check cannot.
 	if strings.HasPrefix(target, "/proc/") {
 		return nil
 	}

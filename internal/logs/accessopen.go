@@ -17,8 +17,8 @@ const (
 	accessMode  = 0o640
 )
 
-// start opens the path at startup or on a reload, which fails if start returns an error. A pipe that has no reader yet
-// is no error, and is opened in the background.
+// start opens the access log at startup or on a reload. An error makes the startup or reload fail. A pipe that has no
+// reader yet is not an error, and is opened in the background.
 func (o *accessOutput) start() error {
 	err := o.open()
 	if _, isStream := o.current(); err != nil && (isStream || IsNamedPipe(o.path)) {

@@ -27,7 +27,7 @@ type accessOutput struct {
 	progress atomic.Int64 // whole lines that the Write in progress has written
 
 	// Owned by the caller of Write.
-	checkedEnd       bool        // see endPartialLine
+	checkedEnd       bool        // the file has been checked for an unfinished last line
 	afterFailedWrite fs.FileInfo // the file's state after a failed write, or nil
 	warnedUnrotated  bool
 
