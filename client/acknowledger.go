@@ -22,8 +22,8 @@ const (
 	smallBody = 4 << 10
 )
 
-// An acknowledger tells the gateway how much of a stream has been read. From the first acknowledgement on, the gateway
-// pauses the backend rather than drop bytes that may not have arrived.
+// An acknowledger tells the gateway how many bytes of a resumable response body the client has read. After the first
+// acknowledgement, the gateway pauses the backend rather than drop unacknowledged bytes from its buffer.
 type acknowledger struct {
 	step     int64         // bytes between two acknowledgements; 0 if the gateway accepts none
 	progress chan struct{} // signaled when the offset has grown
@@ -55,7 +55,8 @@ func (s *stream) acknowledge() {
 		if errors.Is(err, errStalled) && s.owesAck() && s.acks.hasArrived.Load() {
 			s.suspect(s.offset.Load())
 		}
-		// The acknowledgement reached a backend, or a member that cannot relay it. It is then better to send none.
+		// These statuses mean that the acknowledgement reached a backend, or a cluster member that cannot relay it.
+		// Stop acknowledging until the stream is next resumed.
 		isStray := status == http.StatusOK || status == http.StatusGone && !s.acks.hasArrived.Load()
 		if failures++; failures == maxAckFailures || isStray {
 			failures = 0
@@ -76,8 +77,8 @@ func (s *stream) await(signal <-chan struct{}, timeout <-chan time.Time) {
 	}
 }
 
-// notify sends a control request, such as an acknowledgement, whose response has no body. With isRetry the connection
-// is closed afterwards, since it may be dead and later requests should avoid it.
+// notify sends a control request, such as an acknowledgement, whose response has no body. If isRetry is set, the HTTP
+// connection is closed afterwards, because it may be dead and must not be reused.
 func (s *stream) notify(ctx context.Context, what string, isRetry bool) (status int, retryAfter time.Duration, err error) {
 	req := s.requestFor(ctx, what, 0)
 	req.Close = req.Close || isRetry

@@ -39,8 +39,8 @@ func isAffinityCookie(c *http.Cookie) bool {
 	return strings.HasPrefix(strings.TrimPrefix(strings.TrimPrefix(c.Name, "__Host-"), "__Secure-"), "gwha-")
 }
 
-// noteEnd records how a connection has ended. If its member or backend has failed, the next attempt prefers other
-// members.
+// noteEnd records how a connection has ended. If the gateway or its backend has failed, the next attempt prefers other
+// members of the cluster.
 func (d *dialer) noteEnd(conn *Conn, lasted time.Duration, served bool, err error) {
 	d.last = err
 	code := closeCode(err)
@@ -54,8 +54,8 @@ func (d *dialer) noteEnd(conn *Conn, lasted time.Duration, served bool, err erro
 	}
 }
 
-// isBackendFailure reports whether the close code shows that the backend failed right after the connection opened. 1013
-// is no failure: a backend may send it while it prepares for this very client.
+// isBackendFailure reports whether the close code shows that the backend failed right after the connection opened. Code
+// 1013 (Try Again Later) does not count, because a backend may send it while it prepares to serve this client.
 func isBackendFailure(code wsproto.Code, wasBrief, served bool) bool {
 	switch code {
 	case wsproto.CodeInternalError, wsproto.CodeBadGateway:

@@ -43,7 +43,8 @@ func (d *dialer) prepare(ctx context.Context) error {
 	return nil
 }
 
-// begin applies a to the following handshakes, and returns an error if it would not make a valid one.
+// begin makes the following handshakes use the URI, headers and subprotocols of a. It returns an error if they do not
+// form a valid handshake request.
 func (d *dialer) begin(a Attempt) error {
 	u, err := parseURI(a.URI)
 	if err != nil {

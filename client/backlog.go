@@ -7,15 +7,15 @@ import (
 	"sync/atomic"
 )
 
-// A backlog holds the messages that a lost session had accepted but never sent, for the next connection of a [Client].
-// Their size is bounded by the window of that session.
+// A backlog holds the messages that a lost resumable session had queued but never sent, so that a [Client] can send
+// them on its next connection. The flow-control window of that session bounds their size.
 type backlog struct {
 	count atomic.Int64  // the number of messages in reclaimed and queue
 	turn  chan struct{} // a lock, held by the goroutine that is sending
-	queue []Message     // owned by the holder of turn
+	queue []Message     // messages to send; only the goroutine that holds the turn lock may use it
 
 	mu        sync.Mutex
-	reclaimed []Message // older than those in queue
+	reclaimed []Message // messages taken from a lost session; they are sent before those in queue
 }
 
 // reclaim moves the messages that conn will never send into the backlog.
@@ -30,7 +30,7 @@ func (b *backlog) reclaim(conn *Conn) {
 	b.count.Add(int64(len(unsent)))
 }
 
-// flush returns nil once all messages have been written to conn.
+// flush writes the backlog to conn. It returns nil once all messages have been written.
 func (b *backlog) flush(ctx context.Context, conn *Conn) error {
 	if b.count.Load() == 0 {
 		return nil
@@ -62,12 +62,12 @@ func (c *Client) opened(conn *Conn, moved bool) {
 	c.h.State(State{Phase: Open, URI: c.uri, Member: conn.URI(), Conn: conn, Moved: moved})
 	c.inOpenHandler.Store(false)
 	if c.backlog.count.Load() > 0 {
-		c.left.Go(func() { _ = c.backlog.flush(context.Background(), conn) }) // the rest waits for the next connection
+		c.left.Go(func() { _ = c.backlog.flush(context.Background(), conn) }) // after an error, unsent messages wait for the next connection
 	}
 }
 
-// takeUnsent removes and returns the messages that were never written to a link. It returns nil unless the session is
-// ending, has ended or has no link.
+// takeUnsent removes and returns the queued messages that were never written to a connection. It returns nil unless the
+// session is ending, has ended or is disconnected.
 func (s *resumable) takeUnsent() []Message {
 	s.mu.Lock()
 	defer s.mu.Unlock()

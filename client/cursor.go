@@ -16,10 +16,10 @@ const positionHeader = "Kz-Position"
 
 const (
 	markSign  = "\uf0ff"
-	markBytes = len(markSign) + 1 + 16 // length of a marker up to the end of TOKEN
+	markBytes = len(markSign) + 1 + 16 // length of a position marker's prefix: the sign, the kind and a 16-byte token
 )
 
-// The kinds of marker.
+// The kinds of marker, a control message that gives the client's position in a feed or reports a gap in the feed.
 const (
 	noMark       byte = 0
 	positionMark byte = 'P'
@@ -31,16 +31,17 @@ const UnknownGap time.Duration = -1
 
 // A cursor is the position of a [Client] in a feed: after the last message that it consumed.
 type cursor struct {
-	unpinned chan struct{} // holds a token after unpin
+	unpinned chan struct{} // signaled when unpin releases the cursor
 
 	mu     sync.Mutex
-	id     string // from the last marker; "" if there was none
-	count  int    // messages since that marker
-	hash   uint32 // hash of those messages
-	pinned bool   // the position was sent in a pending handshake, whose server will deliver the next message
+	id     string // the position in the last marker received; "" if there was none
+	count  int    // the number of messages consumed since the last position marker
+	hash   uint32 // the hash of the messages consumed since the last position marker
+	pinned bool   // a pending handshake has sent this position to a server, so the cursor must not advance
 }
 
-// pin returns the position for a handshake. If there is one, the cursor does not move until unpin.
+// pin returns the feed position to send in a handshake, or "" if there is none. A returned position freezes the cursor
+// until unpin is called, so that no message is delivered twice.
 func (p *cursor) pin() string {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -67,8 +68,8 @@ func (p *cursor) isPinned() bool {
 	return p.pinned
 }
 
-// take removes the next message from the inbox of c. ok is false if there is none, or if the cursor is pinned and force is not
-// set. Only the connection in use advances the cursor.
+// take removes the next message from the inbox of c. ok is false if the inbox is empty, or if the cursor is pinned and
+// force is not set. The cursor advances only if inUse says that c is the client's current connection.
 func (p *cursor) take(c *Conn, inUse, force bool) (m Message, mark byte, text string, ok bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -98,7 +99,8 @@ func (p *cursor) advance(m Message, mark byte, text string) {
 	}
 }
 
-// mark parses m as a marker; text is what follows TOKEN. A connection's first message determines whether it has markers.
+// mark parses m as a position or gap marker, and returns its kind and value, or noMark for an ordinary message. A
+// connection has markers only if its first message is a position marker.
 func (c *Conn) mark(m Message) (mark byte, text string) {
 	if !c.greeted {
 		c.greeted = true

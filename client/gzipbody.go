@@ -7,8 +7,9 @@ import (
 	"strings"
 )
 
-// decodeGzip decompresses a gzip body if the gateway has left that to the client. The gateway then names the coding in
-// Content-Type, so that Base does not decode the body, since offsets count the compressed bytes.
+// decodeGzip decompresses the body of res if its Content-Type has the parameter kz-coding=gzip. The gateway uses that
+// parameter instead of Content-Encoding so that net/http leaves the body compressed, because resume offsets count
+// compressed bytes.
 func decodeGzip(res *http.Response) {
 	if contentType, ok := strings.CutSuffix(res.Header.Get("Content-Type"), "; kz-coding=gzip"); ok {
 		res.Header.Set("Content-Type", contentType)

@@ -21,15 +21,15 @@ var errUnread = errors.New("a message does not leave: the peer waits until its o
 
 // An inbox buffers received messages until the application reads them.
 type inbox struct {
-	ready   chan struct{} // holds a token while there are messages
-	notFull chan struct{} // holds a token after a message was taken
+	ready   chan struct{} // signaled while there are messages to take
+	notFull chan struct{} // signaled when there may be room for another message
 
 	mu      sync.Mutex
 	list    []Message
 	initial [inboxSize]Message // initial backing array of list
 	bytes   int
-	grown   bool // the higher limit applies until the inbox is empty
-	closing bool // the higher limit applies permanently
+	grown   bool // the inbox may hold up to maxInboxBytes until it is next empty
+	closing bool // the connection is closing, so the inbox may hold up to maxInboxBytes from now on
 }
 
 func (b *inbox) open() { b.ready, b.notFull = make(chan struct{}, 1), make(chan struct{}, 1) }
@@ -52,7 +52,7 @@ func (b *inbox) force(m Message) {
 	b.append(m)
 }
 
-// append adds m. Held lock: mu.
+// append adds m to the inbox. The caller holds mu.
 func (b *inbox) append(m Message) {
 	if len(b.list) == 0 {
 		b.list = b.initial[:0]
@@ -77,7 +77,7 @@ func (b *inbox) take() (Message, bool) {
 		return Message{}, false
 	}
 	m := b.list[0]
-	b.list[0] = Message{} // the application owns its data
+	b.list[0] = Message{} // drop the reference, since the data now belongs to the application
 	b.list = b.list[1:]
 	b.bytes -= len(m.Data) + perMessage
 	if len(b.list) > 0 {
@@ -115,7 +115,7 @@ func (b *inbox) grow(closing bool) {
 	signal(b.notFull)
 }
 
-// signal leaves a token in c without blocking.
+// signal wakes the receiver of c, a channel with a buffer of one, without blocking.
 func signal(c chan struct{}) {
 	select {
 	case c <- struct{}{}:

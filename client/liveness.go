@@ -36,8 +36,8 @@ func (c *Conn) noteReceived() {
 	c.unread.Store(c.unsent.Load())
 }
 
-// notePartialRecord records that a part of a TLS record has arrived. That postpones the timeout, but not the next ping, which
-// shows the peer that the client is alive.
+// notePartialRecord records that part of a TLS record has arrived, which postpones the keepalive timeout. It does not
+// postpone the next ping, because the peer needs pings to see that the client is alive.
 func (c *Conn) notePartialRecord() {
 	c.lastPart.Store(int64(time.Since(c.born)))
 	c.clearSuspicion()
@@ -94,8 +94,8 @@ func (c *Conn) check(last *pingRecord) time.Duration {
 	return min(left, c.o.Ping)
 }
 
-// suspect tells the connection's owner that it may be dead, by sending a context that is canceled at the next sign of
-// life.
+// suspect tells the connection's owner that the connection may be dead. It sends the owner a context that is canceled
+// if the peer shows a sign of life after all.
 func (c *Conn) suspect() {
 	silent, cancel := context.WithCancel(context.Background())
 	c.suspicion.Store(&cancel)
@@ -113,7 +113,7 @@ func (c *Conn) pingIfSilent(last *pingRecord) time.Duration {
 	silent := time.Since(c.born) - time.Duration(heard)
 	heard = max(heard, c.lastPart.Load()) // pings go on while a TLS record arrives slowly
 	switch {
-	case c.hasSentClose.Load(): // no Ping may follow, so silence means nothing; CloseTimeout applies
+	case c.hasSentClose.Load(): // no Ping may follow a Close frame, so only CloseTimeout applies
 		return c.o.Ping
 	case c.held.Load():
 		// A resumable session must keep pinging, or the gateway would consider it absent.
@@ -150,8 +150,9 @@ func (c *Conn) pong(payload []byte) {
 	signal(c.controlDue)
 }
 
-// sendControl writes the pending Pong and Ping. They have no timeout, since they may be queued behind a long message,
-// and only keep decides whether the peer is alive. A write that fails has already ended the connection.
+// sendControl writes the pending Pong and Ping. The writes have no timeout, because they may be queued behind a long
+// message, and only keepalive decides whether the peer is alive. Errors are ignored, because a failed write has already
+// ended the connection.
 func (c *Conn) sendControl() {
 	select {
 	case payload := <-c.pongs:

@@ -16,7 +16,7 @@ import (
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 )
 
-// A route leads to a host: through a proxy, or directly if via is nil.
+// A route describes how to reach the URL to: through the proxy via, or directly if via is nil.
 type route struct {
 	to, via *url.URL
 }
@@ -45,7 +45,8 @@ func (w route) describe(addr netip.Addr) string {
 	return w.to.Host + " through proxy " + w.via.Host
 }
 
-// wrapError attributes to the proxy an error that occurred before the tunnel was established.
+// wrapError marks err, which occurred before the proxy tunnel was established, as an [ErrProxy]. It returns err
+// unchanged if the route has no proxy.
 func (w route) wrapError(err error) error {
 	if w.via == nil || err == nil {
 		return err
@@ -62,7 +63,7 @@ func (d *dialer) tunnel(ctx context.Context, c net.Conn, w route) (net.Conn, err
 	case "https":
 		cfg := d.o.TLS.Clone()
 		if cfg != nil {
-			cfg.ServerName = "" // it names the gateway, not the proxy
+			cfg.ServerName = "" // the configured name is the gateway's, not the proxy's
 		}
 		secure, err := encrypt(ctx, c, cfg, w.via.Hostname())
 		if err != nil {

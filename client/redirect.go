@@ -14,7 +14,7 @@ type redirect struct {
 	response *answer // nil for an in-band redirect
 }
 
-// isFromLogin reports whether a gateway has marked the response as that of its login server.
+// isFromLogin reports whether the Kz-Redirect header marks the response as a redirect from a gateway's login server.
 func (a *answer) isFromLogin() bool { return a.header.Get("Kz-Redirect") == "login" }
 
 // hasCredentials reports whether the caller has set headers, subprotocols or a user name, which may be secret and would
@@ -23,8 +23,8 @@ func (d *dialer) hasCredentials() bool {
 	return len(d.header) > 0 || len(d.protocols) > 0 || d.origin.User != nil
 }
 
-// mayRevealQuery reports whether to could hold the caller's query, and with it a token. A login server puts our URL into a
-// parameter of its own, in an encoding of its choice.
+// mayRevealQuery reports whether the redirect target to could contain the caller's query, which may hold a token. A
+// login server embeds the original URL in a new parameter with an unknown encoding, so any new parameter counts.
 func (d *dialer) mayRevealQuery(to *url.URL) bool {
 	return len(parameterNames(d.origin)) > 0 && addsParameter(d.origin, to)
 }
@@ -41,7 +41,7 @@ func (d *dialer) mayBeLogin(r *redirect, from, to *url.URL) bool {
 		return true
 	case sent.Scheme == "ws", sent.Scheme == "wss": // a web page never has such a URL
 		return false
-	// A login adds a parameter for its return URL, and a balancer never does.
+	// A redirect to a login page adds a query parameter for the return URL. A balancer's redirect never adds one.
 	case r.response.isFromLogin(), addsParameter(d.origin, to):
 		return true
 	case status == http.StatusMovedPermanently, status == http.StatusPermanentRedirect, to.Path == d.origin.Path && to.Path != "/":
@@ -49,13 +49,14 @@ func (d *dialer) mayBeLogin(r *redirect, from, to *url.URL) bool {
 	case status != http.StatusFound || r.response.header.Get("Content-Length") != "0":
 		return true
 	}
-	// A balancer repeats the query, or is recognized by its lower-case header and explicit port (protocol.md §4.4).
+	// Assume a login page unless the redirect looks like a balancer's, which either repeats the query or has a
+	// lower-case "location" header and an explicit port (protocol.md §4.4).
 	return to.RawQuery == "" && (!r.response.hasLowerCaseLocation || sent.Port() == "")
 }
 
-// needsConfirmation reports whether r, the redirect received from the URL from, may come from a balancer although it
-// looks like a login, as when a proxy has changed the case of its headers. If the request is repeated with .kl=Y, a
-// balancer redirects in-band or repeats that query.
+// needsConfirmation reports whether the redirect r, received from the URL from, looks like a login but may come from a
+// balancer, as when a proxy has changed the case of its headers. The caller can find out by repeating the request with
+// the parameter .kl=Y: a balancer then redirects in-band, or keeps that parameter.
 func (d *dialer) needsConfirmation(from *url.URL, r *redirect) bool {
 	if r.response == nil || r.response.status != http.StatusFound || d.inBand || d.isAnonymous || !d.hasCredentials() {
 		return false
@@ -75,7 +76,8 @@ func addsParameter(from, to *url.URL) bool {
 	return false
 }
 
-// parameterNames returns the names in the query of u, without .kl. Unlike [url.URL.Query] it skips no malformed parameter.
+// parameterNames returns the parameter names in the query of u, except the one that requests an in-band redirect.
+// Unlike [url.URL.Query], it includes malformed parameters.
 func parameterNames(u *url.URL) map[string]bool {
 	names := make(map[string]bool)
 	for parameter := range strings.SplitSeq(u.RawQuery, "&") {

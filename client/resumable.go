@@ -33,18 +33,18 @@ type resumable struct {
 	window   int
 	attempts int // resume attempts so far; owned by run
 
-	// isAway says that there is no link, or it is suspect. Messages are then held so that a new session could send
-	// them.
+	// isAway is set while the session has no connection, or its connection may be dead. Messages are then held back, so
+	// that a new session can send them if this one is lost.
 	isAway     atomic.Bool
 	wakeSender chan struct{}
-	hasRoom    chan struct{} // holds a token after an acknowledgement
+	hasRoom    chan struct{} // signaled when an acknowledgement has freed space in the send window
 
 	mu           sync.Mutex
 	outbox       []Message // messages not acknowledged yet
 	outboxCost   int
-	acknowledged uint64      // number of messages acknowledged, all before outbox
+	acknowledged uint64      // the number of sent messages that were acknowledged and removed from outbox
 	sent         int         // how many messages of outbox were written to the current link
-	closing      *CloseError // set by Close; the last message of outbox is then the E message
+	closing      *CloseError // set by Close, which queues the end-of-session message (E) last in outbox
 	isEnding     bool        // the service closed while the client was disconnected, and accepts no more messages
 	blocked      bool        // a Write waits for room in the window
 	owesQuery    bool        // the gateway has yet to be told that a Write is blocked
@@ -82,7 +82,8 @@ func (d *dialer) beginSession(ctx context.Context, link *Conn) (*Conn, error) {
 	return c, nil
 }
 
-// parseControl returns the letter and the fields of a control message with that tag, or 0.
+// parseControl returns the type letter and the fields of m if it is a session control message that carries tag. For any
+// other message, letter is 0.
 func parseControl(m Message, tag string) (letter byte, fields string) {
 	rest, isMarked := bytes.CutPrefix(m.Data, []byte(markSign))
 	if !m.Text || !isMarked || len(rest) == 0 || !bytes.HasPrefix(rest[1:], []byte(tag)) {
@@ -95,7 +96,7 @@ func (s *resumable) control(letter byte, format string, args ...any) Message {
 	return Text(markSign + string(letter) + s.secret + " " + fmt.Sprintf(format, args...))
 }
 
-// parseEnd parses the close code and reason in the fields of an E or X control message.
+// parseEnd parses the close code and reason in the fields of a control message that ends the session (E or X).
 func parseEnd(fields string) *CloseError {
 	number, reason, _ := strings.Cut(fields, " ")
 	code, err := strconv.ParseUint(number, 10, 16)
@@ -113,7 +114,7 @@ func sessionLost(cause error) *CloseError {
 	return &CloseError{Code: wsproto.CodeAbnormal, Err: fmt.Errorf("%w: %w", ErrSessionLost, cause)}
 }
 
-// run serves one link after the other until the session ends.
+// run exchanges messages on link, and on each connection that replaces it, until the session ends.
 func (s *resumable) run(link *Conn) {
 	ctx, cancel := context.WithCancel(context.Background())
 	var watcher sync.WaitGroup
@@ -143,8 +144,9 @@ func (s *resumable) run(link *Conn) {
 	s.conn.end(s.asCloseResponse(*end))
 }
 
-// asCloseResponse adjusts the session's end if the application has called Close, so that it reads as the response to that
-// Close. If no message was ever sent, losing the link is no error, since there was nothing to confirm.
+// asCloseResponse returns the close error to report for a session that ended with end. If the application has called
+// Close, the result is the response to that Close. A lost connection is then not an error if no message was ever sent,
+// because there was no delivery to confirm.
 func (s *resumable) asCloseResponse(end CloseError) *CloseError {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -173,7 +175,7 @@ func (s *resumable) serve(ctx context.Context, link *Conn) *CloseError {
 		}
 		switch letter, fields := parseControl(m, s.secret); letter {
 		case 'A':
-			count, _, _ := strings.Cut(fields, " ") // the size of the next message is of use only to a browser
+			count, _, _ := strings.Cut(fields, " ") // ignore the size of the next message, which only browsers need
 			if err := s.acknowledge(count); err != nil {
 				return sessionLost(err)
 			}
@@ -191,7 +193,7 @@ func (s *resumable) serve(ctx context.Context, link *Conn) *CloseError {
 // endAfter returns the session's close error if the link's error err ends the session, and nil if the session can be
 // resumed.
 func (s *resumable) endAfter(err error) *CloseError {
-	// A protocol error: resuming would replay the same message.
+	// A protocol error ends the session, because resuming would replay the same invalid message.
 	if _, broke := errors.AsType[*wsproto.CloseError](err); broke {
 		return &CloseError{Code: closeCode(err), Err: errors.Unwrap(err)}
 	}
@@ -200,11 +202,12 @@ func (s *resumable) endAfter(err error) *CloseError {
 	if s.closing == nil || len(s.outbox) > 0 || errors.Is(err, errSilent) {
 		return nil
 	}
-	end, _ := errors.AsType[*CloseError](err) // the gateway has acknowledged our E, so its Close frame is the response
+	end, _ := errors.AsType[*CloseError](err) // our end-of-session message was acknowledged, so the Close frame is the response
 	return end
 }
 
-// confirmEnd acknowledges the gateway's E message, so that the gateway need not wait for a resume request.
+// confirmEnd acknowledges the gateway's end-of-session message (E), so that the gateway need not wait for a resume
+// request.
 func (s *resumable) confirmEnd(ctx context.Context, link *Conn) {
 	ctx, cancel := context.WithTimeout(ctx, link.o.CloseTimeout)
 	defer cancel()

@@ -28,8 +28,8 @@ func resumeDelay(failures int, retryAfter, left time.Duration) time.Duration {
 	return retryAfter + rand.N(max(retryAfter, tasks.Backoff(minResumeDelay, maxResumeDelay, failures)))
 }
 
-// forResume returns a dialer for resuming a session. It is separate from d, which may be dialing concurrently for a
-// move.
+// forResume returns a dialer for resuming a session. It is separate from d, because d may concurrently be dialing to
+// move the client to another gateway.
 func (d *dialer) forResume(id string, session *Conn) *dialer {
 	r := &dialer{o: d.o, uri: d.uri, origin: d.origin, header: d.header, protocols: d.protocols, preparing: d.preparing, word: d.word, sessionID: id, session: session}
 	r.o.TLS, r.o.InBand, r.o.Rand = d.tlsConfig(), false, rand.Float64
@@ -37,8 +37,8 @@ func (d *dialer) forResume(id string, session *Conn) *dialer {
 	return r
 }
 
-// A replacement is the progress of resuming a session whose link is suspect. The zero value means that it has not
-// begun.
+// A replacement is the state of an attempt to resume a session on a new connection while the old one may be dead. The
+// zero value means that no attempt has begun.
 type replacement struct {
 	deadline time.Time   // the end of the grace period
 	link     *Conn       // the new link, on which the gateway has asked for the secret
@@ -71,7 +71,7 @@ func (s *resumable) awaitReplacement(ctx context.Context, link *Conn) replacemen
 			}
 			s.isAway.Store(false)
 			signal(s.wakeSender)
-		case ctx.Err() != nil: // link has ended by itself, and resume goes on
+		case ctx.Err() != nil: // the old connection has ended, so the caller continues to resume
 			r.end = nil
 			return r
 		default:
@@ -110,14 +110,16 @@ func (s *resumable) keepTrying(ctx context.Context, deadline time.Time, try func
 		}
 		delay := resumeDelay(failures, requestedDelay(err), time.Until(deadline))
 		if s.dialer.final(err) || errors.Is(err, errNotResumable) || renewed && expired(err) || !sleep(ctx, delay) {
-			// err is not wrapped, or a refusal would end the Client too.
+			// Do not wrap err: the Client would take a refused resume request for a permanent error, and stop
+			// reconnecting.
 			return nil, sessionLost(errors.New(err.Error()))
 		}
 		renewed = expired(err)
 	}
 }
 
-// awaitPrompt opens a new link, and waits until the gateway asks for the secret. This does not affect the current link.
+// awaitPrompt opens a new connection, and waits until the gateway asks for the session's secret. The current connection
+// is not affected.
 func (s *resumable) awaitPrompt(ctx context.Context) (link *Conn, end *CloseError, err error) {
 	if link, err = s.dialer.dial(ctx); err != nil {
 		return nil, nil, err
@@ -129,7 +131,8 @@ func (s *resumable) awaitPrompt(ctx context.Context) (link *Conn, end *CloseErro
 	return link, nil, nil
 }
 
-// prove sends the secret on a new link, and continues from the message count in the gateway's reply.
+// prove sends the session's secret on the new connection link. The gateway replies with the number of messages that it
+// has received, and sending continues from there.
 func (s *resumable) prove(ctx context.Context, link *Conn) (*CloseError, error) {
 	s.attempts++
 	if err := link.Write(ctx, s.control('C', "%d %d", s.attempts, s.received.messages)); err != nil {
@@ -152,7 +155,7 @@ func (s *resumable) expect(ctx context.Context, link *Conn, want byte) (fields s
 	defer cancel()
 	m, err := link.Read(ctx)
 	if err != nil {
-		// err is not wrapped, since no close code of a link is final.
+		// Do not wrap err, because the close code of one connection must not end the whole session.
 		return "", nil, fmt.Errorf("return: %s", err.Error())
 	}
 	letter, fields := parseControl(m, s.dialer.word)

@@ -11,7 +11,8 @@ import (
 	"github.com/kzfast/kzfast/wsproto"
 )
 
-// ackInterval is the longest that an acknowledgement waits; the gateway expects one within 5 s.
+// ackInterval is the longest delay before received messages are acknowledged. It stays below the 5 s that the gateway
+// allows.
 const ackInterval = 4 * time.Second
 
 // write adds m to the outbox once the window has room, whether or not there is a link.
@@ -51,7 +52,7 @@ func (s *resumable) add(m Message) (added bool, err error) {
 	if s.closing != nil {
 		return false, errClosing
 	}
-	if s.conn.over() { // takeUnsent may have run
+	if s.conn.over() { // takeUnsent may have emptied the outbox already, so m would be lost
 		return false, s.conn.err
 	}
 	if len(s.outbox) > 0 && s.outboxCost+len(m.Data)+messageCost > s.window {
@@ -62,7 +63,7 @@ func (s *resumable) add(m Message) (added bool, err error) {
 	return true, nil
 }
 
-// push appends m to the outbox. Held lock: mu.
+// push appends m to the outbox. The caller holds mu.
 func (s *resumable) push(m Message) {
 	s.outbox, s.outboxCost = append(s.outbox, m), s.outboxCost+len(m.Data)+messageCost
 }
@@ -73,7 +74,7 @@ func (s *resumable) unblock() {
 	s.blocked = false
 }
 
-// close queues the E message, which ends the session, after all other messages. It needs no room in the window.
+// close queues the end-of-session message (E) after all other messages, even if the send window is full.
 func (s *resumable) close(code wsproto.Code, reason string) {
 	const maxReason = 123 // as in a Close frame
 	reason = strings.ToValidUTF8(reason[:min(len(reason), maxReason)], "")
@@ -148,9 +149,9 @@ func (s *resumable) next(link *Conn, isAckDue bool) (m Message, ok bool) {
 	return m, false
 }
 
-// consumed returns the messages that may be acknowledged: those that the application has read. While the application is
-// blocked in Write or Close, the backend may be waiting for it to read, so unread messages count too, up to the limit
-// of the inbox. Held lock: mu.
+// consumed counts the received messages that may be acknowledged, which are those that the application has read. While
+// the application is blocked in Write or Close, unread messages count too, up to the limit of the inbox, because the
+// backend could otherwise deadlock with it. The caller holds mu.
 func (s *resumable) consumed() counters {
 	unread, bytes := s.conn.inbox.size()
 	if (s.blocked || s.closing != nil) && bytes < maxInboxBytes {

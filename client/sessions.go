@@ -62,8 +62,9 @@ func (c *sessionCache) Put(host string, state *tls.ClientSessionState) {
 	c.sessions = append(c.sessions, hostSession{host, state})
 }
 
-// tlsConfig returns the configuration for one connection to a gateway. A resumed handshake calls neither
-// VerifyPeerCertificate nor GetClientCertificate, so an application that sets one of them has to opt in.
+// tlsConfig returns the TLS configuration for one connection to a gateway. It enables session resumption unless the
+// application has set VerifyPeerCertificate or GetClientCertificate, which a resumed handshake would skip. Such an
+// application can opt in by setting its own ClientSessionCache.
 func (d *dialer) tlsConfig() *tls.Config {
 	config := d.o.TLS.Clone()
 	if config == nil {

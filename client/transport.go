@@ -85,7 +85,7 @@ func (t *Transport) makeResumable(res *http.Response, req *http.Request, base ht
 type stream struct {
 	base           http.RoundTripper
 	request        *http.Request
-	secret, key    string // the key may be empty
+	secret, key    string // the session's secret, and the key for signing requests, which may be empty
 	grace, silence time.Duration
 	acks           acknowledger
 	resumeAttempts atomic.Uint64 // resume attempts so far
@@ -93,7 +93,7 @@ type stream struct {
 	ctx  context.Context // ends when the body is complete, closed or canceled
 	stop context.CancelFunc
 
-	// Only Read writes these.
+	// Only Read writes the following fields.
 	offset                atomic.Int64
 	isReading, isComplete atomic.Bool
 	overlap               int64 // bytes at the front of body that the previous connection has already delivered

@@ -40,8 +40,8 @@ func (s *stream) requestFor(ctx context.Context, command string, counter uint64)
 	return req
 }
 
-// send sends req. It fails with errStalled if, for a whole timeout, neither the response nor a byte of the stream
-// arrives. On a slow link the response is queued behind those bytes.
+// send sends the control or resume request req. It fails with errStalled if neither the response nor any stream data
+// arrives within timeout. Stream data extends the wait, because on a slow network the response is queued behind it.
 func (s *stream) send(req *http.Request, timeout time.Duration) (*http.Response, error) {
 	ctx, cancel := context.WithCancelCause(req.Context())
 	responded := make(chan struct{})

@@ -27,12 +27,13 @@ type resumeError struct {
 	status     string
 	retryAfter time.Duration
 	isFinal    bool // another attempt would get the same response
-	isLost     bool // the member that owns the stream has no connection to this client
+	isLost     bool // the gateway that owns the stream reports that it has lost the client's connection
 }
 
 func (e *resumeError) Error() string { return "the return got status " + e.status }
 
-// suspect starts a reconnection, if a Read is still waiting at offset.
+// suspect starts to reconnect a stream that seems stalled, unless no Read is waiting or the stream has advanced past
+// offset.
 func (s *stream) suspect(offset int64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -82,7 +83,7 @@ func (s *stream) reconnect(r *reconnection) {
 		interrupt := r.broken
 		if isBroken {
 			interrupt = nil
-		} else if isBroken = r.isBroken(); isBroken { // the grace period begins only now
+		} else if isBroken = r.isBroken(); isBroken { // the old connection has just failed, so restart the grace period
 			deadline, failures, interrupt = time.Now().Add(s.grace), 0, nil
 		}
 		r.from = s.offset.Load()

@@ -11,9 +11,9 @@ import (
 	"time"
 )
 
-// A member that has queued a handshake is as silent as a frozen one. A probe on a second connection tells them apart:
-// the member sends a sign of life on it each second while the handshake is queued (docs/reference/protocol.md, "Queued
-// handshakes").
+// A gateway that has queued a handshake is as silent as one that is frozen. The client tells them apart with a probe
+// request on a second connection, on which the gateway sends a sign of life each second while the handshake is queued
+// (docs/reference/protocol.md, "Queued handshakes").
 
 // waitHeader carries the token that identifies a handshake, and echoes it in the response to a probe.
 const waitHeader = "Kz-Wait"
@@ -22,7 +22,8 @@ const (
 	tokenLen   = 16
 	probeDelay = time.Second            // delay between the handshake and its first probe
 	probePause = 250 * time.Millisecond // delay between two probes
-	// maxProbes is how many probes in a row may miss the handshake; a load balancer may send each to another member.
+	// maxProbes is how many probes in a row may fail to find the queued handshake before probing stops. Several are
+	// needed, because a load balancer may send each probe to a different gateway.
 	maxProbes = 8
 	maxWait   = 2 * time.Minute // timeout for a queued handshake, unless HandshakeTimeout is set
 )
@@ -33,7 +34,7 @@ type waitProbe struct {
 	route  route
 	addr   netip.Addr
 	token  string
-	onHeld func() // called for each sign of life
+	onHeld func() // called whenever the gateway signals that the handshake is still queued
 }
 
 // run sends probes, starting after delay. It returns when ctx ends, or when further probes are pointless.
@@ -80,7 +81,7 @@ func (p *waitProbe) send(ctx context.Context) (status int) {
 // request returns the probe request. It has none of the caller's credentials, but has the jar's cookies, by which a
 // load balancer may choose the member.
 func (p *waitProbe) request() *http.Request {
-	const reserved = "/;a/wait" // older gateways respond 404 without asking a backend
+	const reserved = "/;a/wait" // a reserved path, so older gateways respond 404 without asking a backend
 	u := webURL(p.route.to)
 	req := &http.Request{Method: http.MethodGet, URL: u, Header: http.Header{}, Close: true}
 	for _, cookie := range p.d.o.Jar.Cookies(u) {
