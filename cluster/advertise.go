@@ -13,11 +13,11 @@ import (
 // A member that listens on a wildcard address must find out at which local address the others reach it. That is the source
 // address of its route to them.
 
-// findTimeout bounds the DNS lookups of the seeds, which the gateway has already started while loading its
-// configuration.
+// findTimeout bounds the DNS lookups of the seeds. It can be short, because the gateway has already started these
+// lookups while loading its configuration.
 const findTimeout = time.Second
 
-// findAddress chooses the address that a member with a wildcard accept advertises.
+// findAddress chooses the address that a member advertises if it listens on a wildcard address.
 func (o *Options) findAddress() (netip.Addr, error) {
 	if p := o.Before; p != nil && o.canAdvertise(p.Reached) && isLocal(p.Reached) {
 		return p.Reached, nil
@@ -44,17 +44,19 @@ func (o *Options) findAddress() (netip.Addr, error) {
 	if a := o.firstUsable(addrs); a.IsValid() {
 		return a, nil
 	}
-	// The lost address may come back; see Cluster.Elsewhere if it does not.
+	// Reuse the previously advertised address, which the host has lost but may regain. Otherwise Cluster.Elsewhere
+	// finds a better one later.
 	if p := o.Before; p != nil && o.canAdvertise(p.Reached) {
 		return p.Reached, nil
 	}
-	if a := o.commonSource(seeds); a.IsValid() { // loopback, until the network is up
+	if a := o.commonSource(seeds); a.IsValid() { // as a last resort, accept loopback until the network is up
 		return a, nil
 	}
 	return netip.Addr{}, fmt.Errorf("cluster accept %s: no address to advertise could be found; set an explicit one (this machine has %s)", o.Bind.Addr(), localAddrs())
 }
 
-// LostAddress returns the address that [Options.MemberID] has chosen if the host does not have it, and otherwise zero.
+// LostAddress returns the advertised address that [Options.MemberID] has chosen, if no interface of the host has it any
+// more. Otherwise it returns zero.
 func (o *Options) LostAddress() netip.Addr {
 	if isLocal(o.found) {
 		return netip.Addr{}
@@ -121,7 +123,7 @@ func (o *Options) sourceTo(to netip.AddrPort) netip.Addr {
 	return netip.Addr{}
 }
 
-// canAdvertise reports whether the wildcard accept listens on a, and a is usable by other hosts.
+// canAdvertise reports whether a is covered by the member's wildcard listener, and is usable by other hosts.
 func (o *Options) canAdvertise(a netip.Addr) bool {
 	return a.IsValid() && a.Zone() == "" && !a.IsLinkLocalUnicast() && (a.Is4() || o.Bind.Addr().Is6())
 }

@@ -18,7 +18,8 @@ import (
 // some of many addresses at a time. Nothing expires while the name does not resolve.
 const allowedTTL = 10 * time.Minute
 
-// errUnnamed rejects an address that is not on the allow list; gossipLog matches it.
+// errUnnamed is the error for an address that is not on the allow list. gossipLog recognizes it in memberlist's log
+// output.
 var errUnnamed = errors.New("no seed has this address")
 
 // An allowlist holds the addresses of the seeds. A nil list allows every address.

@@ -7,11 +7,13 @@ import (
 	"github.com/kzfast/kzfast/internal/snapshot/formats"
 )
 
-// tagAttachment is the field of a record that holds its attachment. Releases up to 1.3.0 pass it on unread.
+// tagAttachment is the field tag of the data that [Cluster.Attach] stores in a member's gossip record. Releases up to
+// 1.3.0 forward the field without reading it.
 const tagAttachment = 1
 
-// Attach stores a copy of b in this member's record. Unlike an advert, it causes no event, and a new member can read it
-// as soon as [Start] returns. While it does not fit beside the advert it is left out, and Attach returns an error.
+// Attach stores a copy of b in this member's gossip record, for [Cluster.Attachments] on other members. Unlike a change
+// of the member's advert, it causes no event, and a new member can read it as soon as [Start] returns. If b and the
+// advert together exceed [MaxAdvert], Attach returns an error, and b is left out until it fits.
 func (c *Cluster) Attach(b []byte) error {
 	err := c.reg.attach(bytes.Clone(b))
 	c.changed()

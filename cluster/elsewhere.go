@@ -14,14 +14,16 @@ import (
 
 const (
 	routeProbeTimeout = 500 * time.Millisecond
-	maxRouteProbes    = 4 // for each source address
+	maxRouteProbes    = 4 // the most peers that are probed from each source address
 )
 
-// Elsewhere returns the address that a member with a wildcard accept should advertise instead of its current one. It
-// returns zero if the current one is right or configured, or if no better one is known. It may block for half a second.
+// Elsewhere returns the address that a member with a wildcard listener should advertise instead of its current one. It
+// returns zero if the current address is correct or explicitly configured, or if no better one is known. It may block
+// for half a second.
 //
-// A route alone proves nothing, because the default route takes over while an interface is down. Either another member
-// must be reachable from the new address, or the new address must have replaced the old one on its interface.
+// A changed route is not enough evidence, because the default route takes over while an interface is down. Either
+// another member must be reachable from the new address, or the new address must have replaced the old one on its
+// interface.
 func (c *Cluster) Elsewhere() (addr netip.Addr) {
 	own := c.o.found
 	if !own.IsValid() {
@@ -44,7 +46,7 @@ func (c *Cluster) possibleMembers() []netip.AddrPort {
 	c.heal.mu.Lock()
 	list := slices.Collect(maps.Keys(c.heal.known))
 	c.heal.mu.Unlock()
-	list = append(list, c.Announcers(multicast.Member)...) // those members may also advertise a wrong address
+	list = append(list, c.Announcers(multicast.Member)...) // add multicast senders, whose advertised address may be wrong too
 	return slices.DeleteFunc(list, c.o.own)
 }
 
@@ -88,7 +90,7 @@ func betterSource(own netip.Addr, peers []netip.AddrPort, sourceTo func(netip.Ad
 func acceptsConnections(a netip.AddrPort) bool {
 	conn, err := net.DialTimeout("tcp", a.String(), routeProbeTimeout)
 	if err == nil {
-		_ = conn.Close() // nothing was sent
+		_ = conn.Close() // the error is irrelevant, since nothing was sent
 	}
 	return err == nil
 }

@@ -13,7 +13,7 @@ import (
 )
 
 const (
-	maxStrangers = 16                     // the most rejected streams whose label is read concurrently
+	maxStrangers = 16                     // the most connections from unlisted hosts that are checked for the cluster's label at once
 	syncInterval = 100 * time.Millisecond // the minimum time between two push/pulls with one host
 )
 
@@ -26,7 +26,7 @@ type firewall struct {
 	allowed              *allowlist
 	label                string
 	onStranger           func(host netip.Addr) // called when an unlisted host has sent the cluster's label
-	onGossip             func(host netip.Addr) // not called again for a host until syncAgain has returned false
+	onGossip             func(host netip.Addr) // called when host has sent gossip; not again until syncAgain has returned false
 
 	streams   chan net.Conn
 	packets   chan *memberlist.Packet
@@ -177,7 +177,8 @@ func (f *firewall) splitProbes(p *memberlist.Packet) (probes []*memberlist.Packe
 	return probes, gossip
 }
 
-// startSync reports whether the caller must start a push/pull with host. If one is in progress, it is marked to repeat.
+// startSync reports whether the caller must start a state exchange (push/pull) with host. If an exchange is already in
+// progress, startSync marks it to be repeated and returns false.
 func (f *firewall) startSync(host netip.Addr) bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()

@@ -25,7 +25,7 @@ func newCallKey(secret []byte) callKey {
 	template := &x509.Certificate{SerialNumber: big.NewInt(1)}
 	der, err := x509.CreateCertificate(rand.Reader, template, template, key.Public(), key)
 	if err != nil {
-		panic(err) // the template is fixed
+		panic(err) // cannot happen, because the template is constant
 	}
 	return callKey{secret, tls.Certificate{Certificate: [][]byte{der}, PrivateKey: key}}
 }

@@ -19,7 +19,8 @@ func (c *Cluster) Missing(seed []netip.AddrPort) []netip.AddrPort {
 	return slices.DeleteFunc(preferFamily(seed, family), isPresent)
 }
 
-// preferFamily returns a new slice with the addresses of the same family as like, or with all if there is none.
+// preferFamily returns a copy of addrs with only the addresses of the same IP family as like. If there are none, it
+// returns all addresses.
 func preferFamily(addrs []netip.AddrPort, like netip.Addr) []netip.AddrPort {
 	if same := slices.DeleteFunc(slices.Clone(addrs), func(a netip.AddrPort) bool { return a.Addr().Is4() != like.Is4() }); len(same) > 0 {
 		return same
@@ -53,7 +54,8 @@ func (c *Cluster) JoinState(a netip.AddrPort) JoinState {
 	return s
 }
 
-// HasNeverMet reports whether one of [Options].Seeds has never resolved, or has an address at which no member has ever been.
+// HasNeverMet reports whether hostPort, one of [Options].Seeds, has never resolved, or has an address at which no
+// member has ever been seen.
 func (c *Cluster) HasNeverMet(hostPort string) bool {
 	addrs := c.addrsOfSeed(hostPort)
 	return len(addrs) == 0 || slices.ContainsFunc(c.Missing(addrs), func(a netip.AddrPort) bool { return !c.JoinState(a).Met })
@@ -68,7 +70,7 @@ func (c *Cluster) IsRefusedBy(hostPort string) bool {
 }
 
 func (c *Cluster) addrsOfSeed(hostPort string) []netip.AddrPort {
-	s, _ := parseSeed(hostPort) // Start has checked it
+	s, _ := parseSeed(hostPort) // cannot fail, because Start has validated the seeds
 	c.heal.mu.Lock()
 	addrs := c.heal.resolved[s]
 	c.heal.mu.Unlock()

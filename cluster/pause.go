@@ -6,9 +6,9 @@ import (
 )
 
 // A member is silent while a binary upgrade replaces its process, so memberlist would soon declare it dead. The member
-// therefore announces the pause on its links, and the others delay that verdict until it has had time to refute it. Its
-// links still count as down, as in any silence, which sends new clients elsewhere. Releases that do not know the
-// announcement ignore it.
+// therefore announces the pause on its heartbeat connections, and the other members wait longer before they declare it
+// dead. They still treat those connections as down, so new clients are sent elsewhere. Older releases ignore the
+// announcement.
 
 const (
 	maxPause    = 2 * time.Minute // the longest pause that a member may announce
@@ -25,7 +25,7 @@ func (c *Cluster) announcePause(d time.Duration) (end func()) {
 	c.reg.excuseAll(d)
 	c.links.setPauseEnd(time.Now().Add(d))
 	for _, s := range c.links.streams() {
-		_, _ = c.links.writeBeat(s, c.links.load.Load()) // the link's own goroutine notices a failure
+		_, _ = c.links.writeBeat(s, c.links.load.Load()) // ignore the error: the link's own goroutine handles failures
 	}
 	return func() {
 		c.links.setPauseEnd(time.Time{})
@@ -39,7 +39,7 @@ func (l *links) setPauseEnd(end time.Time) {
 	l.pauseEnd = end
 }
 
-// streams returns the connections of all links.
+// streams returns the open heartbeat connections to all other members.
 func (l *links) streams() (list []*stream) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -11,7 +11,8 @@ import (
 // A relay is a connection on which one member forwards a client to another. It is secured like a call between members,
 // but the cluster only accepts it and supplies the TLS configuration. Event loops at both ends carry the data.
 
-// RelayByte is the first byte of a relay. TLS 1.3 follows.
+// RelayByte is the first byte of a connection on which one member relays a client to another. A TLS 1.3 handshake
+// follows it.
 const RelayByte = 0x52
 
 type relays struct {

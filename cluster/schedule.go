@@ -12,11 +12,11 @@ import (
 
 const (
 	checkTimeout   = 2 * time.Second // TCP sends two SYNs in this time
-	checksPerRound = 64              // more than the members of the largest cluster
+	checksPerRound = 64              // port checks per healRound; enough to cover the largest cluster in one round
 	joinsPerRound  = 3
 	healRound      = time.Second
 	maxJoins       = 4                // the maximum number of concurrent joins
-	handicap       = 30 * time.Second // how much longer an unpromising address waits while a limit is reached
+	handicap       = 30 * time.Second // sorts an address that is unlikely to be joined this much later in the queue
 )
 
 // A budget is a rate limiter. It holds the start times of the port checks or joins within the last healRound.
@@ -40,7 +40,8 @@ func (h *healer) round(now time.Time) {
 		return
 	}
 	for _, c := range h.due(now) {
-		// Anyone can forge a beacon, so addresses from beacons get only the smaller join budget.
+		// Addresses from multicast beacons skip the port check. Anyone can forge a beacon, so they must be subject to
+		// the stricter rate limit for joins.
 		if c.isOpen || c.heard {
 			h.beginJoin(c, now)
 		} else {
@@ -103,17 +104,17 @@ func (h *healer) beginCheck(c *candidate, now time.Time) {
 func (h *healer) beginJoin(c *candidate, now time.Time) {
 	slots, limit := maxJoins, joinsPerRound
 	if c.joinFailed {
-		slots-- // frozen processes pass the check, and must not occupy every slot
+		slots-- // reserve a slot: frozen processes pass the port check, and could occupy all slots
 	}
 	if h.awaited.Load() && !h.joined && c.tries == 0 {
-		limit = checksPerRound // seeds that reject this member must not use up the time for which Start waits
+		limit = checksPerRound // raise the limit at startup, so that seeds that reject us do not delay the others
 	}
 	if h.joins >= slots || !h.joinsBegun.take(now, limit) {
 		return
 	}
 	h.joins++
 	c.joining, c.isOpen, c.tried = true, false, now
-	source := c.source() // a successful join turns every candidate into a member
+	source := c.source() // read it now, because a successful join changes the source to "member"
 	h.wg.Go(func() {
 		err := h.join(c.addr)
 		h.mu.Lock()
@@ -124,11 +125,12 @@ func (h *healer) beginJoin(c *candidate, now time.Time) {
 	})
 }
 
-// checkPort reports whether a accepts connections. Every release ignores a connection that is closed before its first byte.
+// checkPort returns an error unless a accepts TCP connections. The check is harmless, because members of every release
+// ignore a connection that is closed before its first byte.
 func (c *Cluster) checkPort(a netip.AddrPort) error {
 	s, err := c.mux.dial(nameOf(a), checkTimeout)
 	if err == nil {
-		_ = s.Close() // nothing was written
+		_ = s.Close() // the error is irrelevant, since nothing was written
 	}
 	return err
 }

@@ -12,7 +12,7 @@ import (
 // A Sender classifies a gateway whose announcements arrive in the multicast group.
 type Sender uint8
 
-// The kinds of senders.
+// The kinds of gateway that can send announcements to the multicast group.
 const (
 	Self      Sender = iota
 	Member           // Another member of this cluster.
