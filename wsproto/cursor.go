@@ -18,7 +18,8 @@ func (c *Cursor) AtBoundary() bool { return c.have == 0 && c.payload == 0 }
 // SawClose reports whether a Close frame has begun.
 func (c *Cursor) SawClose() bool { return c.closed }
 
-// CloseCode returns the status code of an unmasked Close frame that has just been passed, and 0 otherwise. It is not part of a snapshot.
+// CloseCode returns the status code if the cursor has just passed an unmasked Close frame, and 0 otherwise. The code is
+// not saved in a snapshot.
 func (c *Cursor) CloseCode() Code {
 	switch {
 	case !c.closed || !c.AtBoundary() || Opcode(c.header[0]&0x0F) != OpClose || c.header[1] > maxControl:
@@ -29,7 +30,8 @@ func (c *Cursor) CloseCode() Code {
 	return Code(binary.BigEndian.Uint16(c.header[2:]))
 }
 
-// Messages returns the number of messages whose first header has been passed. It wraps, and is not part of a snapshot.
+// Messages returns the number of messages whose first frame header the cursor has passed. The count wraps around, and
+// is not saved in a snapshot.
 func (c *Cursor) Messages() uint32 { return c.messages }
 
 // Skip advances over all of p.
@@ -39,8 +41,8 @@ func (c *Cursor) Skip(p []byte) {
 	}
 }
 
-// SkipFrame advances to the end of the current frame, or of the next one at a boundary, and returns how many bytes of p
-// that took. It takes all of p if the frame does not end in p.
+// SkipFrame advances over at most one frame: the rest of the current frame, or the next frame if the cursor is at a
+// boundary. It returns the number of bytes of p consumed, which is len(p) if the frame does not end in p.
 func (c *Cursor) SkipFrame(p []byte) (n int) {
 	if c.payload == 0 {
 		n = c.skipHeader(p)
@@ -53,7 +55,8 @@ func (c *Cursor) SkipFrame(p []byte) (n int) {
 	return n + int(rest)
 }
 
-// keepCloseCode copies what p, the next bytes of a payload, has of the status code behind the two bytes of the header.
+// keepCloseCode saves the status code of a Close frame in header[2:4]. p holds the next bytes of the frame's payload,
+// and may contain only part of the code.
 func (c *Cursor) keepCloseCode(p []byte) {
 	if passed := uint64(c.header[1]) - c.payload; passed < 2 {
 		copy(c.header[2+passed:4], p)
@@ -104,7 +107,8 @@ func (c *Cursor) Append(dst []byte) []byte {
 	return append(dst, c.header[:c.have]...)
 }
 
-// Restore reads a snapshot from the front of b and returns what follows it. ok is false if b has none.
+// Restore sets c from the snapshot at the start of b, and returns the remaining bytes. ok is false if b does not start
+// with a valid snapshot.
 func (c *Cursor) Restore(b []byte) (rest []byte, ok bool) {
 	const fixed = 10
 	if len(b) < fixed || int(b[9]) >= len(c.header) || len(b) < fixed+int(b[9]) {
@@ -124,8 +128,9 @@ func (d *Decoder) Cursor() (c Cursor) {
 	return c
 }
 
-// SkipMessages advances over p until more than most messages would have begun. It returns the number of bytes that it
-// has passed, and of messages that begin in them. Control frames and further fragments begin none.
+// SkipMessages advances over p, and stops before a frame that would bring the number of new messages above most. It
+// returns the number of bytes consumed, and the number of messages that begin in them. Control frames and continuation
+// frames do not count as messages.
 func (c *Cursor) SkipMessages(p []byte, most int) (n, messages int) {
 	for n < len(p) {
 		if !c.AtBoundary() {
@@ -149,7 +154,8 @@ func (c *Cursor) SkipMessages(p []byte, most int) (n, messages int) {
 	return n, messages
 }
 
-// shortFrame returns the size of the frame at the front of p if that is masked, whole and has a 7-bit length; else 0.
+// shortFrame returns the size of the frame at the start of p if the frame is masked, complete and has a 7-bit length.
+// Otherwise it returns 0.
 func shortFrame(p []byte) int {
 	if len(p) < 2 || p[1] < bitMask || p[1]&^bitMask >= 126 {
 		return 0

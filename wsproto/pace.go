@@ -8,14 +8,16 @@ import (
 // PaceBytes is how many bytes of a compressed message are decoded between two calls of a [Pause].
 const PaceBytes = 64 << 10
 
-// A Pause lets the caller of [InflateGrowing] or [MeasurePaced] do other work in the middle of a long message. The time
-// that decoding takes follows from the compressed size, not from the content: a dozen bytes make a block whose Huffman
-// tables take microseconds to build. A result of false abandons the message. A nil Pause is never called.
+// A Pause is a callback that lets the caller of [InflateGrowing] or [MeasurePaced] do other work in the middle of a
+// long message. Returning false abandons the message. A nil Pause is never called.
+//
+// Calls are spaced by compressed bytes rather than decompressed bytes, because even a block of a dozen bytes has
+// Huffman tables that take microseconds to build.
 type Pause func() bool
 
 var errAbandoned = errors.New("message abandoned")
 
-// A pacedReader pauses before every read of src but the first.
+// A pacedReader calls pause before every read of src except the first.
 type pacedReader struct {
 	src   *bytes.Reader
 	pause Pause
@@ -28,7 +30,8 @@ func (r *pacedReader) Read(p []byte) (int, error) {
 	return r.src.Read(p)
 }
 
-// advance pauses, now that the measure has read up to at. It reports false if there is nothing more to read, or no reason to.
+// advance calls the pause callback once the input has been read up to the offset at, and then allows another PaceBytes
+// to be read. It reports false if the input is exhausted or the callback abandons the message.
 func (m *measure) advance(at int) bool {
 	if at > len(m.buf)-8 || !m.pause() {
 		return false

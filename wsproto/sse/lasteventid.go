@@ -4,7 +4,8 @@ import "github.com/kzfast/kzfast/internal/httpproto/http1"
 
 const lastEventIDHeader = "Last-Event-ID"
 
-// lastEventIDParams are used by polyfills, and by pages that open a new EventSource, which cannot set a header.
+// lastEventIDParams are the query parameters that can replace the Last-Event-ID header. Polyfills use them, and so do
+// pages that open a new EventSource, because they cannot set headers.
 var lastEventIDParams = [...]string{"lastEventId", "evs_last_event_id"}
 
 // LastEventID returns the ID from which a client resumes an event stream. The header takes precedence over the query,
