@@ -25,7 +25,8 @@ type Key struct {
 	Secret []byte
 }
 
-// The role of the prover is part of a proof, so that a proof cannot be reflected.
+// These role strings are included in the HMAC that proves a key, so that an attacker cannot send a gateway's proof back
+// to it.
 const (
 	roleInner = "kzfast inner gateway"
 	roleOuter = "kzfast outer gateway"
@@ -38,13 +39,13 @@ func (k *Key) proof(role string, nonce []byte) []byte {
 	return mac.Sum(nil)
 }
 
-// verify reports whether proofs contains the proof of k.
+// verify reports whether proofs contains the HMAC of role and nonce under the key k.
 func (k *Key) verify(proofs [][]byte, role string, nonce []byte) bool {
 	want := k.proof(role, nonce)
 	return slices.ContainsFunc(proofs, func(p []byte) bool { return hmac.Equal(p, want) })
 }
 
-// appendProof appends the proof of k unless proofs contains it.
+// appendProof appends the HMAC of role and nonce under the key k to proofs, unless it is already there.
 func (k *Key) appendProof(proofs [][]byte, role string, nonce []byte) [][]byte {
 	if k.verify(proofs, role, nonce) {
 		return proofs
@@ -71,9 +72,10 @@ func (r Refusal) String() string {
 	return [...]string{"", "name", "certificate", "key", "from", "command"}[r]
 }
 
-const keyPrefix = "key:" // see [OuterName.From]
+const keyPrefix = "key:" // marks an entry of [OuterName.From] as a key ID
 
-// authorize decides whether the peer p may bind the name. keys are those of the name's keys that p has proved to hold.
+// authorize decides whether the inner gateway p may bind the name n. keys lists the keys of n that p has proved it
+// holds.
 func (n *OuterName) authorize(p *Peer, keys []Key) Refusal {
 	listsKeys := slices.ContainsFunc(n.From, func(entry string) bool { return strings.HasPrefix(entry, keyPrefix) })
 	listed := slices.ContainsFunc(n.From, func(entry string) bool {

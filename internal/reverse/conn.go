@@ -35,7 +35,7 @@ type tunnelConn struct {
 	control      []byte // payload of an incomplete control frame
 	err          error  // the first error passed to fail
 
-	afterMove func() // see moveTo
+	afterMove func() // called on the new loop when a moveTo completes
 }
 
 var (
@@ -90,7 +90,7 @@ func (c *tunnelConn) handleControl(op wsproto.Opcode) {
 	}
 }
 
-// EOF, Drained and Timeout implement [engine.Handler], and ReadsToEnd [engine.Finisher].
+// EOF, Drained and Timeout implement [engine.Handler]. ReadsToEnd implements [engine.Finisher].
 func (c *tunnelConn) EOF()        { c.handler.EOF() }
 func (c *tunnelConn) Drained()    { c.handler.Drained() }
 func (c *tunnelConn) Timeout()    { c.handler.Timeout() }
@@ -111,7 +111,8 @@ func (c *tunnelConn) write(p []byte) { c.writeFrame(wsproto.OpBinary, p, c.Write
 
 func (c *tunnelConn) ping() { c.writeFrame(wsproto.OpPing, nil, c.Write) }
 
-// writeFrame always copies p, because TLS inside the tunnel and TLS around it encrypt into the same buffer.
+// writeFrame passes p to send, wrapped in a frame if the connection is a WebSocket. It always copies p, because TLS
+// inside the tunnel and TLS around the tunnel encrypt into the same buffer.
 func (c *tunnelConn) writeFrame(op wsproto.Opcode, p []byte, send func([]byte)) {
 	if c.writeClosed {
 		return

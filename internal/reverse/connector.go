@@ -30,7 +30,7 @@ type connector struct {
 }
 
 const (
-	peakMemory = 10 * time.Minute // how long a lost outer gateway is searched for urgently
+	peakMemory = 10 * time.Minute // how long a lost outer gateway is redialed with the short backoff
 	maxOuters  = 256
 	maxLoops   = 1024 // the most event loops of one outer gateway that get a link
 )
@@ -41,8 +41,8 @@ type outerGateway struct {
 	loops     int
 	endpoint  Endpoint // the endpoint through which it was last reached
 	since     time.Time
-	clustered bool // it has reported other members
-	opened    bool // it has bound a name
+	clustered bool // the gateway has reported other members of its cluster
+	opened    bool // the gateway has accepted at least one of our names
 	links     []*linkRef
 }
 
@@ -52,7 +52,7 @@ type linkRef struct {
 	shard     *innerShard
 	outer     *outerGateway
 	outerLoop int
-	misplaced bool // the outer gateway has put the link on another loop, although it has the requested one
+	misplaced bool // the outer gateway assigned the link to a different loop, although the requested loop exists
 	needsConn bool
 	results   []bindResult // from the last bind reply
 }
@@ -110,7 +110,7 @@ func (c *connector) refresh() {
 		}
 	}
 	for _, g := range c.outers {
-		c.endpoint(g.endpoint) // after a reload, a link may use an endpoint that DNS no longer returns
+		c.endpoint(g.endpoint) // keep the endpoint of a link restored by a reload, even if DNS no longer returns it
 		g.closeSurplusLinks()
 	}
 	c.inner.redundant.Store(len(c.outers) > 0 && !c.hasOuter((*outerGateway).dependsOnUs))
@@ -185,7 +185,7 @@ func (c *connector) demandAt(e *endpointState, gatewayMissing bool) demand {
 			continue
 		}
 		d.open += len(g.unlinkedLoops())
-		d.discover = d.discover && (gatewayMissing || !g.clustered) // a cluster reports its members itself
+		d.discover = d.discover && (gatewayMissing || !g.clustered) // no need to search if the cluster lists its members
 		for _, ref := range g.links {
 			if ref.needsConn {
 				d.resume++
@@ -200,8 +200,8 @@ func (c *connector) nextShard() *innerShard {
 	return c.inner.shards[c.cursor]
 }
 
-// assignLink uses a connection that has reached an outer kzfast to resume a link, or else to open one. It reports false
-// if that gateway needs neither.
+// assignLink uses conn, a new connection to an outer kzfast gateway, to resume a disconnected link or else to open a
+// missing one. It reports false if no link to that gateway needs a connection.
 func (c *connector) assignLink(conn *tunnelConn, e Endpoint, w *welcome) bool {
 	g := c.outers[w.Instance]
 	if g == nil {
@@ -269,7 +269,8 @@ type rejectedError string
 
 func (r rejectedError) Error() string { return "refused: " + string(r) }
 
-// removeLink forgets a closed link. If it had bound no name or has closed early, that counts as a failure of its endpoint.
+// removeLink forgets a closed link. If the link bound no name or closed soon after opening, its endpoint is charged
+// with a failure, so that redials back off.
 func (c *connector) removeLink(ref *linkRef, age time.Duration, err error) {
 	g := ref.outer
 	g.links = slices.DeleteFunc(g.links, func(other *linkRef) bool { return other == ref })
@@ -295,8 +296,8 @@ func (c *connector) removeLink(ref *linkRef, age time.Duration, err error) {
 	}
 }
 
-// dialFailed records and logs a failed dial. It logs a warning only if no endpoint works, because a host such as
-// localhost has several addresses.
+// dialFailed records and logs a failed dial. It logs a warning only if no endpoint works, because it is normal for some
+// addresses of a host such as localhost to fail.
 func (c *connector) dialFailed(key Endpoint, err error) {
 	if e := c.endpoints[key]; e != nil {
 		e.recordFailure()

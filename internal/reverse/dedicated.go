@@ -13,15 +13,16 @@ import (
 	"github.com/kzfast/kzfast/internal/session"
 )
 
-// A dedicatedTunnel is a connection that carries exactly one client; before the client came, it was an [outerIdleConn]
-// or an [innerIdleConn]. It is the handler of that connection and the [engine.Carrier] of the conn that the service uses.
+// A dedicatedTunnel is a connection between two gateways that carries exactly one client. Before the client arrived, it
+// was an [outerIdleConn] or an [innerIdleConn]. It is the handler of that connection, and the [engine.Carrier] of the
+// socketless conn that the service uses.
 type dedicatedTunnel struct {
 	pinger
 	shard   *shard
 	name    *Name
 	peer    Peer // set only at the outer gateway
 	client  *engine.Carried
-	in, out []byte // incomplete datagrams
+	in, out []byte // buffers for an incomplete datagram in each direction
 }
 
 // The optional interfaces that the carriers implement. A stream is not an ExtendedCarrier, because it can outlive the
@@ -99,7 +100,8 @@ func (c *tunnelConn) LingerTime() (time.Duration, bool) { return 500 * time.Mill
 func (t *dedicatedTunnel) Drained()         { t.client.Writable() }
 func (t *dedicatedTunnel) Closed(err error) { t.client.Fail(cmp.Or(err, io.ErrUnexpectedEOF)) }
 
-// HasBacklog implements [engine.Backlogger]: what the peer has sent before a reset still reaches a slow client.
+// HasBacklog implements [engine.Backlogger]. It reports whether the tunnel's client has unread data, which must still
+// be delivered if the peer resets the connection.
 func (c *tunnelConn) HasBacklog() bool {
 	t, ok := c.handler.(*dedicatedTunnel)
 	return ok && t.client != nil && t.client.Unread() > 0
@@ -122,7 +124,7 @@ func (t *dedicatedTunnel) Take(p []byte) (n int, ok bool) {
 		t.out = session.CutDatagrams(t.out, p, t.conn.write)
 		return len(p), true
 	}
-	for ; n < len(p) && !t.conn.Congested(); n += maxDataSize { // KAAZING Gateway limits messages to 128 KiB
+	for ; n < len(p) && !t.conn.Congested(); n += maxDataSize { // split p, since KAAZING limits messages to 128 KiB
 		t.conn.write(p[n:min(n+maxDataSize, len(p))])
 	}
 	return min(n, len(p)), true
@@ -172,7 +174,7 @@ func (p *pinger) attach(c *tunnelConn, h session.Handler, timeout time.Duration)
 	c.SetTimeout(timeout / 2)
 }
 
-// handlePong restarts the timer. Data counts as a Pong too.
+// handlePong restarts the inactivity timer. It is also called when data arrives.
 func (p *pinger) handlePong() {
 	p.awaitsPong = false
 	if p.timeout > 0 {

@@ -25,7 +25,7 @@ func (e Endpoint) String() string {
 // An endpointState paces the dials to an [Endpoint]. It belongs to the connector.
 type endpointState struct {
 	Endpoint
-	resolved bool // the rendezvous, or a missing member, currently resolves to it
+	resolved bool // DNS currently returns this endpoint for the rendezvous URI or for an unconnected member
 
 	dialing  map[*innerHandshake]struct{}
 	parked   []*innerHandshake // unneeded connections that stay open; see park
@@ -63,9 +63,9 @@ const (
 	minBackoff          = 100 * time.Millisecond
 	maxUrgentBackoff    = 2 * time.Second  // the longest wait between dials in search of a missing outer gateway
 	maxDiscoveryBackoff = 30 * time.Second // the longest wait between dials in search of unknown outer gateways
-	// staleAge is used for three thresholds. A dial that has been pending this long may be black-holed, and does not
-	// block another. An idle connection that has lasted this long counts as a success. A pause this long ends a burst
-	// of clients.
+	// staleAge serves as three thresholds. A dial that has been pending this long may be black-holed, so another dial
+	// may start. An idle connection that has lasted this long counts as a success. A gap this long between clients ends
+	// a burst.
 	staleAge = time.Second
 )
 
@@ -79,7 +79,7 @@ func (e *endpointState) recordFailure() { e.failures, e.lastDial = e.failures+1,
 // dialsDue returns how many connections to open now.
 func (e *endpointState) dialsDue(d demand, maxBackoff time.Duration) int {
 	n, delay := d.resume+d.open, time.Duration(0)
-	unlucky := 4*n + 8 // misses in a row that a load balancer's random choices can still explain
+	unlucky := 4*n + 8 // this many consecutive misses can be due to a load balancer's random choices
 	switch {
 	case n == 0 && !d.discover:
 		return 0
@@ -137,7 +137,8 @@ func (e *endpointState) hasIdle() bool {
 	return false
 }
 
-// idleShortfall returns how many idle connections all names lack together, and which of those names has the fewest.
+// idleShortfall returns the total number of idle connections that still have to be opened at the endpoint. neediest is
+// the name with the smallest pool among those that need more.
 func (e *endpointState) idleShortfall(in *Inner) (total int, neediest *InnerName) {
 	if !e.dedicated {
 		return 0, nil

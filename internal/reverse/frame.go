@@ -16,12 +16,13 @@ type frame struct {
 
 type frameType byte
 
-// Connection frames concern one connection, and are neither counted nor replayed.
+// These frame types apply only to the current connection of a link, so they are neither acknowledged nor replayed after
+// a reconnect.
 const (
 	typeWelcome    frameType = 1 + iota // outer to inner, after the SOCKS method selection: a [welcome]
 	typeHello                           // inner to outer: a [hello]
 	typeHelloReply                      // outer to inner: a [helloReply]
-	typeAck                             // 8 bytes: the total length of the reliable frames received; then sendsReceipts
+	typeAck                             // 8 bytes with the total length of the reliable frames received, then the byte sendsReceipts
 	typeBye                             // the link is closed permanently
 )
 
@@ -37,13 +38,14 @@ const (
 	typeCloseWrite                           // the sender writes no more
 	typeClose                                // the sender neither writes nor reads any more
 	typeReset                                // the stream is aborted
-	typeReceiptOffer                         // inner to outer: the service answers a typeReceiptRequest
-	typeReceiptRequest                       // outer to inner: the coming typeCloseWrite ends both directions, and asks for a typeReceipt
+	typeReceiptOffer                         // inner to outer: the service supports delivery receipts
+	typeReceiptRequest                       // outer to inner: send a typeReceipt, and treat the next typeCloseWrite as a full close
 	typeReceipt                              // inner to outer: all data has reached the backend
 )
 
-// sendsReceipts is the ninth byte of an ack, and says that the sender supports receipts. Release 1.6.0 omits it, so a
-// rollback to that release cancels all receipt offers.
+// sendsReceipts is the value of the ninth byte of an ack frame, and says that the sender supports delivery receipts.
+// Release 1.6.0 does not send the byte. If the peer is rolled back to that release, streams therefore stop waiting for
+// the receipts that it had offered.
 const sendsReceipts = 1
 
 const (
@@ -73,11 +75,11 @@ func (f frame) append(b []byte) []byte {
 	return append(binary.BigEndian.AppendUint32(b, f.stream), f.payload...)
 }
 
-// jsonFrame encodes one of the message types below.
+// jsonFrame returns a frame of type typ whose payload is the message v, encoded as JSON.
 func jsonFrame(typ frameType, v any) frame {
 	payload, err := json.Marshal(v)
 	if err != nil {
-		panic(err) // the messages consist of numbers and strings
+		panic(err) // cannot happen, because the messages hold only plain data
 	}
 	return frame{typ: typ, payload: payload}
 }
@@ -130,7 +132,7 @@ type helloReply struct {
 
 // A bindRequest lists all names of an inner gateway, and replaces the previous request.
 type bindRequest struct {
-	Proofs [][]byte   `json:"proofs,omitempty"` // one for each key of the inner gateway
+	Proofs [][]byte   `json:"proofs,omitempty"` // one HMAC for each key of the inner gateway, proving that it holds the key
 	Names  []bindName `json:"names"`
 }
 
@@ -143,14 +145,14 @@ type bindName struct {
 type bindReply struct {
 	Loop    int          `json:"loop"` // the loop that owns the link
 	Loops   int          `json:"loops"`
-	Proofs  [][]byte     `json:"proofs,omitempty"` // one for each key that both gateways have
+	Proofs  [][]byte     `json:"proofs,omitempty"` // one HMAC for each key that both gateways hold
 	Names   []bindResult `json:"names"`
 	Members []Member     `json:"members,omitempty"`
 }
 
 type bindResult struct {
 	Name    string `json:"name"`
-	Refused string `json:"refused,omitempty"` // the reason; empty if the name is bound
+	Refused string `json:"refused,omitempty"` // why the name was refused; empty if it is bound
 	Others  bool   `json:"others,omitempty"`  // another inner gateway accepts clients for the name
 }
 

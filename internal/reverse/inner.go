@@ -22,13 +22,14 @@ type InnerOptions struct {
 	FollowMembers bool          // also dial the addresses that outer gateways give for the other members of their cluster
 	MaxBackoff    time.Duration // the longest wait before redialing after failures
 	IdleConns     int           // idle connections per name, at an outer gateway that supports only dedicated tunnels
-	Inactivity    time.Duration // as in [OuterOptions]
+	Inactivity    time.Duration // how long the peer of a dedicated tunnel may be silent; see [OuterOptions]
 	Log           *slog.Logger
 
 	// Resolve returns the addresses to dial for a host:port, and whether the first lookup is still pending. It is called
 	// on a loop and must not block.
 	Resolve func(address string) (addrs []netip.AddrPort, pending bool)
-	// Dial connects like [session.Loop]. Once connected, the transport is a [Socket] or returns one from a Socket method.
+	// Dial connects to e on the loop l, like the Dial method of [session.Loop]. Once connected, the transport must be a
+	// [Socket], or have a Socket method that returns one.
 	Dial func(l *engine.Loop, e Endpoint, open func(session.Transport) session.Handler)
 }
 
@@ -127,8 +128,8 @@ func (sh *innerShard) tick() {
 	}
 }
 
-// updateBinds tells the outer gateways for which names clients are accepted. SOCKS can say so only by closing the idle
-// connections.
+// updateBinds tells the outer gateways which names currently accept clients. SOCKS has no message for that, so the idle
+// connections of a name that accepts no clients are closed instead.
 func (sh *innerShard) updateBinds() {
 	for _, k := range sh.links {
 		k.sendBind(false)

@@ -15,8 +15,9 @@ import (
 	"github.com/kzfast/kzfast/wsproto"
 )
 
-// An innerHandshake handles a dialed connection until it is known which gateway it has reached: the WebSocket upgrade if
-// there is one, the SOCKS greeting, and a kzfast's welcome. It belongs to the connector.
+// An innerHandshake handles a dialed connection until the outer gateway has identified itself. It performs the
+// WebSocket upgrade if there is one, sends the SOCKS greeting, and reads the welcome frame if the peer is a kzfast
+// gateway. It belongs to the connector.
 type innerHandshake struct {
 	session.Ignore
 	stepReader
@@ -41,7 +42,7 @@ func (c *connector) dial(e *endpointState) {
 // Connected implements [engine.Connected].
 func (h *innerHandshake) Connected() {
 	t, opts := h.dialed, &h.connector.inner.opts
-	// The wrapper stood in for the socket during the TLS handshake.
+	// Unwrap the socket from the transport that performed the TLS handshake.
 	if wrapper, ok := t.(interface{ Socket() session.Transport }); ok {
 		t = wrapper.Socket()
 	}
@@ -160,7 +161,7 @@ func (h *innerHandshake) Timeout() {
 	case h.conn.Socket == nil:
 		h.conn.err = os.ErrDeadlineExceeded
 		h.dialed.Abort()
-	case h.step == nil: // parked
+	case h.step == nil: // the handshake is over, and the connection was parked as unneeded
 		h.conn.shutdown()
 	default:
 		h.conn.fail(os.ErrDeadlineExceeded)

@@ -21,15 +21,16 @@ type innerIdleConn struct {
 }
 
 const (
-	// A second reply within backlogDelay of the first shows that the client was already waiting.
+	// backlogDelay detects a backlog: if the SOCKS reply that announces a client arrives within this time of the reply
+	// that confirms the BIND, the client was already waiting.
 	backlogDelay = 20 * time.Millisecond
-	maxExtraIdle = 256 // see idlePool.extra
+	maxExtraIdle = 256 // the most additional idle connections that are opened during a burst of clients
 )
 
 // assignIdle makes conn an idle connection of the name that needs one most. It reports false if no name needs one.
 func (c *connector) assignIdle(conn *tunnelConn, e *endpointState) bool {
 	for _, n := range c.inner.opts.Names {
-		if len(n.Keys) > 0 { // SOCKS cannot prove keys
+		if len(n.Keys) > 0 { // a plain SOCKS handshake cannot prove a key, so refuse the name
 			c.bindRefused(e, n, unprovenKey)
 		}
 	}
@@ -78,7 +79,8 @@ func (ic *innerIdleConn) Data(p []byte) {
 	ic.feed(ic.conn, p)
 }
 
-// handlePong leaves the handshake timeout running until the first reply.
+// handlePong restarts the inactivity timer once the BIND has been confirmed. Until then, the handshake timeout keeps
+// running.
 func (ic *innerIdleConn) handlePong() {
 	if !ic.boundAt.IsZero() {
 		ic.pinger.handlePong()
@@ -129,8 +131,8 @@ func (ic *innerIdleConn) handleBound() {
 	})
 }
 
-// activate serves the client that m announces. If that client had to wait, others probably do too, so the connection is
-// replaced by two: the pool doubles with each round trip.
+// activate turns the connection into a tunnel for the client that m announces. If that client had to wait, others are
+// probably waiting too, so two new idle connections replace this one. The pool thus doubles with each round trip.
 func (ic *innerIdleConn) activate(m socksMessage, early []byte) {
 	sh, backlog := ic.shard, time.Since(ic.boundAt) < backlogDelay
 	delete(sh.idle, ic)
@@ -147,7 +149,7 @@ func (ic *innerIdleConn) activate(m socksMessage, early []byte) {
 	}
 }
 
-// Timeout implements [session.Handler]. Before the first reply, it is the handshake timeout.
+// Timeout implements [session.Handler]. If the BIND has not been confirmed yet, it fails the connection without a ping.
 func (ic *innerIdleConn) Timeout() {
 	ic.awaitsPong = ic.awaitsPong || ic.boundAt.IsZero()
 	ic.pinger.Timeout()

@@ -22,7 +22,7 @@ type innerLink struct {
 	nonce, peerNonce      []byte
 
 	resumable bool                // the outer gateway has answered a hello, and so knows the link
-	needsConn bool                // as last reported to the connector
+	needsConn bool                // the connector was last told that the link needs a new connection
 	refusing  []bool              // by name index: the outer gateway has been told that the name accepts no clients
 	lastReply []byte              // payload of the last bind reply
 	verified  map[*InnerName]bool // the name is bound, and the outer gateway has proved its key if it has one
@@ -147,7 +147,8 @@ func (k *innerLink) handleHelloReply(f frame) error {
 	return k.establish(reply.Received)
 }
 
-// handleBindReply binds again if the reply has changed which keys are proved, and passes it on to the connector.
+// handleBindReply verifies the outer gateway's bind reply and passes it to the connector. If the reply changes which
+// keys are proved, it also sends a new bind request.
 func (k *innerLink) handleBindReply(f frame) error {
 	in, before := k.shard.inner, k.verified
 	k.lastReply = slices.Clone(f.payload)
@@ -191,7 +192,7 @@ func (k *innerLink) handleOpen(f frame) error {
 	if name == nil || k.awaitsProof(name) || !in.accepts(name) || len(k.streams) >= maxStreams {
 		k.send(frame{typ: typeRefuse, stream: f.stream})
 		if i := slices.Index(in.opts.Names, name); i >= 0 {
-			k.refusing[i] = true // a refusal closes the name until the next bind request
+			k.refusing[i] = true // the outer gateway now offers no clients for the name until we send a bind request
 		}
 		return nil
 	}
@@ -207,7 +208,7 @@ func (k *innerLink) tick() {
 	if k.state == linkEstablished {
 		return
 	}
-	if k.helloTicks++; k.helloTicks > toTicks(innerSilenceTimeout) { // each new connection resets silentTicks
+	if k.helloTicks++; k.helloTicks > toTicks(innerSilenceTimeout) { // silentTicks would not expire, because each new connection resets it
 		k.close(errSilent)
 	}
 	k.stateChanged()
@@ -220,7 +221,7 @@ func (k *innerLink) stateChanged() {
 	case k.state == linkClosed || needsConn == k.needsConn:
 	case needsConn && !k.resumable:
 		k.close(cmp.Or(k.downErr, errSilent))
-	case k.isBackingOff(): // tick checks again
+	case k.isBackingOff(): // too early to redial; the next tick checks again
 	default:
 		k.needsConn = needsConn
 		k.shard.inner.notify(func(*connector) { k.ref.needsConn = needsConn })

@@ -26,7 +26,7 @@ type link struct {
 	partial    []byte      // the start of an incomplete frame
 	maxPayload int
 
-	lacksReceipts bool // the peer's last ack came without sendsReceipts
+	lacksReceipts bool // the peer's last ack shows that it does not support delivery receipts
 
 	replay   replayBuffer
 	received uint64 // total bytes of reliable frames received
@@ -39,8 +39,8 @@ type link struct {
 
 	streams map[uint32]*stream
 	clients map[*Name]int // number of streams by name
-	blocked []*stream     // FIFO of the streams that wait until canSend
-	orphans streamSet     // shared with the shard; see shard.orphans
+	blocked []*stream     // streams that are waiting for space to send, oldest first
+	orphans streamSet     // the shard's set of streams that have outlived their link
 
 	// Timeouts count ticks rather than time, so that a loop which was stalled itself does not blame the peer.
 	ticks       uint32
@@ -161,7 +161,8 @@ func (k *link) send(f frame) {
 	}
 }
 
-// scheduleFlush defers the flush only during a burst, because posting it costs three system calls.
+// scheduleFlush flushes at once, except during a burst of frames, when it posts the flush to the loop. Posting costs
+// three system calls, so it pays off only if it batches several frames.
 func (k *link) scheduleFlush() {
 	k.burst++
 	if time.Since(k.lastFlush) > burstGap {
@@ -226,7 +227,7 @@ func (k *link) Data(p []byte) {
 			break
 		}
 	}
-	if len(p) < total || len(k.partial) == 0 { // otherwise partial is p already
+	if len(p) < total || len(k.partial) == 0 { // skip the copy if k.partial already holds exactly p
 		k.partial = append(k.partial[:0], p...)
 	}
 	if k.received-k.ackSent >= ackThreshold {
@@ -264,8 +265,8 @@ func (k *link) sendAck() {
 	k.ackSent = k.received
 }
 
-// keepalive runs on every tick. It sends an ack on every other one, and closes the link after downTimeout without a
-// connection or silenceTimeout without input.
+// keepalive runs on every tick, and sends an ack on every second tick. It closes the link after downTimeout without a
+// connection, or after silenceTimeout without input.
 func (k *link) keepalive(downTimeout, silenceTimeout time.Duration) {
 	k.ticks++
 	k.silentTicks++

@@ -15,7 +15,8 @@ type logger struct {
 	throttle throttle.Throttle
 }
 
-// allow reports whether to log the event with the given key: it has not occurred for a minute, or was reset.
+// allow reports whether to log the event with the given key. That is the case if the event has not occurred in the last
+// minute, or if reset was called for the key.
 func (l *logger) allow(key ...string) bool {
 	return l.throttle.FirstOfRun(strings.Join(key, " "), time.Now())
 }

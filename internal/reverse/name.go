@@ -16,7 +16,7 @@ type Name struct {
 	URI       string         // canonical form, which the gateways compare
 	Label     string         // as configured, for logs
 	Port      uint16         // sent with the name in a SOCKS BIND; 0 for a pipe:// URI
-	Addr      netip.AddrPort // a pseudo-address (see [engine.PipeAddr]) that services of this process dial or accept at
+	Addr      netip.AddrPort // the name's pseudo-address within this process; see [engine.PipeAddr]
 	Datagrams bool           // the byte stream consists of datagrams with a 2-byte length prefix
 	Keys      []Key
 
@@ -34,7 +34,7 @@ type OuterName struct {
 
 	index    int          // the index in OuterOptions.Names
 	tunnels  atomic.Int64 // the number of tunnels that accept clients
-	waiting  atomic.Int64 // clients that are queued or offered
+	waiting  atomic.Int64 // clients that no inner gateway has accepted yet
 	perLoop  []loopCounts
 	lastLoss atomic.Pointer[tunnelLoss]
 

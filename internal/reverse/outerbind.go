@@ -10,7 +10,7 @@ import (
 const (
 	maxNames      = 1000
 	maxProofs     = 8 * maxNames
-	maxCandidates = 1000 // names compared to suggest a correction for the first unknown name; later ones get fewer
+	maxCandidates = 1000 // the most names searched for a "closest match" hint; later names in a request get fewer
 )
 
 // applyBind authorizes the last bind request, replies to it, and resets the streams of names that the peer may not bind.
@@ -35,7 +35,7 @@ func (k *outerLink) applyBind(logNew bool) error {
 		case refusal == authorized:
 			k.bound[n] = !want.Closed
 		case n == nil && slices.ContainsFunc(allowed, func(parent string) bool { return req.covers(parent, want.Name) }):
-			continue // its clients arrive under the parent name
+			continue // no refusal: clients of this path are served through its bound parent name
 		default:
 			result.Refused = refusal.explain(truncate(want.Name), allowed[:min(len(allowed), maxCandidates/(i+1))])
 			o.recordRefusal(want.Name, &k.peer, refusal, result.Refused)

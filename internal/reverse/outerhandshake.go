@@ -13,7 +13,7 @@ import (
 	"github.com/kzfast/kzfast/internal/snapshot/formats"
 )
 
-// Limits of the handshake, on both sides.
+// These limits apply to the tunnel handshake at both the inner and the outer gateway.
 const (
 	handshakeTimeout = 10 * time.Second
 	maxHandshakeSize = 16 << 10
@@ -38,7 +38,8 @@ func (o *Outer) Accept(s Socket, webSocket bool, p Peer) engine.Handler {
 	return h.conn
 }
 
-// Data, EOF and Timeout implement [session.Handler]. EOF is normal: inner gateways dial to discover outer ones.
+// Data, EOF and Timeout implement [session.Handler]. EOF is not an error, because inner gateways close connections that
+// they dialed only to discover outer gateways.
 func (h *outerHandshake) Data(p []byte) { h.feed(h.conn, p) }
 func (h *outerHandshake) EOF()          { h.conn.shutdown() }
 func (h *outerHandshake) Timeout()      { h.conn.fail(os.ErrDeadlineExceeded) }
@@ -99,7 +100,7 @@ func (h *outerHandshake) readBind(p []byte) (int, error) {
 	return n, nil
 }
 
-// readHello moves the connection to the loop that owns its link.
+// readHello reads the hello frame, and moves the connection to the loop that owns the link named in it.
 func (h *outerHandshake) readHello(p []byte) (int, error) {
 	f, n, err := parseFrame(p, maxHandshakeSize)
 	if n == 0 {

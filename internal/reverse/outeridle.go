@@ -14,14 +14,14 @@ type outerIdleConn struct {
 	shard   *outerShard
 	name    *OuterName
 	peer    Peer
-	suspect bool    // it gets no client until it has answered a Ping
-	waiter  *waiter // the client that it has been offered
+	suspect bool    // the connection may be dead, and gets no client until it answers a Ping
+	waiter  *waiter // the client that has been offered on this connection, or nil
 }
 
 const (
 	maxIdleConns = 1024 // per name and loop
-	// offerTimeout bounds the wait for the Pong that confirms an offer. It doubles with each retry of a client, in case
-	// the round trip is merely long.
+	// offerTimeout bounds the wait for the Pong by which an inner gateway confirms that it has received a client. It
+	// doubles each time the same client is offered again, in case the round trip is merely long.
 	offerTimeout = 600 * time.Millisecond
 	// refillGrace is how long a used connection still counts as a tunnel, while the inner gateway replaces it.
 	refillGrace = time.Second
@@ -72,7 +72,7 @@ func (sh *outerShard) rebalanceIdle(n *OuterName) {
 		return
 	}
 	shards := sh.outer.shards
-	first := rand.IntN(len(shards)) // in a fixed order, the last loops would get only what the others leave
+	first := rand.IntN(len(shards)) // start at a random loop, so that the last loops are not starved
 	for offset := range shards {
 		i := (first + offset) % len(shards)
 		other := shards[i]
@@ -101,7 +101,7 @@ func (c *outerIdleConn) offer(w *waiter) {
 	if !c.conn.webSocket {
 		c.conn.write(early)
 		c.conn.Verify()            // the kernel closes the connection soon if the peer is gone
-		c.shard.loop.Post(func() { // the service may still be inside Dial
+		c.shard.loop.Post(func() { // defer the activation, because the service may still be inside Dial
 			if c.conn.handler == c {
 				c.activate()
 			}

@@ -23,7 +23,7 @@ type outerLink struct {
 	lastReply []byte              // payload of the last bind reply
 	proofs    [][]byte            // this gateway's key proofs, for the bind reply
 	results   []bindResult        // the result for each requested name, for the bind reply
-	bound     map[*OuterName]bool // the bound names; true if the inner gateway accepts clients for one
+	bound     map[*OuterName]bool // the bound names; the value says whether the name currently accepts clients
 	serving   map[*OuterName]bool // the names whose waitQueue lists this link
 
 	lastStreamID uint32
@@ -67,7 +67,7 @@ func (sh *outerShard) attachLink(h *outerHandshake, m *hello) {
 	k.inner, k.peer = m.Gateway, h.peer
 	k.attach(h.conn)
 	h.conn.write(jsonFrame(typeHelloReply, helloReply{k.received}).append(nil))
-	err := k.applyBind(true) // the new connection may have another certificate
+	err := k.applyBind(true) // authorize again, because the new connection may have another certificate
 	if err == nil && k.state != linkClosed {
 		err = k.establish(m.Received)
 	}
@@ -79,7 +79,7 @@ func (sh *outerShard) attachLink(h *outerHandshake, m *hello) {
 // handleFrame implements [linkSide].
 func (k *outerLink) handleFrame(f frame) error {
 	if f.typ == typeBind {
-		k.lastBind, k.lastReply = bytes.Clone(f.payload), nil // every request gets a reply
+		k.lastBind, k.lastReply = bytes.Clone(f.payload), nil // clear lastReply, so that even an unchanged reply is sent
 		return k.applyBind(true)
 	}
 	s := k.streams[f.stream]
@@ -142,8 +142,8 @@ func (k *outerLink) lossState() State {
 	return Unbound
 }
 
-// retryOffers moves the clients that a dead link has not accepted to other tunnels. If there is none they stay, since
-// the link may still resume.
+// retryOffers takes back the clients that were offered to a dead link and not accepted, and offers them to other
+// tunnels. If no other tunnel is available, the clients stay with the link, because it may still resume.
 func (k *outerLink) retryOffers() {
 	if k.isAlive() {
 		return

@@ -33,14 +33,14 @@ type linkSnapshot struct {
 	ID       string
 	Wire     *connSnapshot // nil if the link is disconnected, or its connection cannot be transferred
 	Open     bool          // the link is established
-	Part     []byte        // link.partial
+	Part     []byte        // the start of an incomplete incoming frame
 	Log      []byte        // the replay buffer
 	Acked    uint64
 	Received uint64
 	Streams  []streamSnapshot
 
 	Gateway      Gateway // the gateway at the other end
-	Ours, Theirs []byte  // nonce, peerNonce
+	Ours, Theirs []byte  // this gateway's nonce and the peer's, for proving keys
 	News         []byte  // the last bind reply
 	Age          time.Duration
 
@@ -52,15 +52,15 @@ type linkSnapshot struct {
 	// The following fields are set only for an innerLink.
 	Door        Endpoint // the endpoint that was dialed
 	Loop, Loops int
-	Begun       bool // innerLink.resumable
+	Begun       bool // the outer gateway knows the link, so it can be resumed
 }
 
 type streamSnapshot struct {
 	ID                        uint32
 	Name                      string
 	Conn                      engine.CarriedSnapshot
-	Credit, Room, Window      int32 // sendWindow, recvWindow, windowSize
-	Gone                      bool  // stream.peerClosed
+	Credit, Room, Window      int32 // the stream's sendWindow, recvWindow and windowSize
+	Gone                      bool  // the peer has closed the stream
 	OwesReceipt, WantsReceipt bool
 }
 
@@ -77,7 +77,7 @@ type dedicatedSnapshot struct {
 
 type connSnapshot struct {
 	Transport                 int  // the number under which the Passage has saved the socket
-	WebSocket, Client, Ending bool // Ending is writeClosed
+	WebSocket, Client, Ending bool // Client: this side dialed. Ending: the sending direction is closed.
 	Decoder                   *wsproto.KeptDecoder
 	Control                   []byte
 }
@@ -105,7 +105,8 @@ func (s *peerSnapshot) restore() Peer {
 	return p
 }
 
-// survivesReload reports whether the connection can be transferred. One with a CBC cipher cannot.
+// survivesReload reports whether the connection can be transferred to the new process. A TLS connection with a CBC
+// cipher cannot.
 func (c *tunnelConn) survivesReload() bool {
 	_, ok := c.Socket.Keep()
 	return ok
@@ -137,7 +138,7 @@ func (s *connSnapshot) restore(p Passage, use func(*tunnelConn)) {
 }
 
 func (k *link) snapshot(p session.Passage) linkSnapshot {
-	k.flush() // needed only if the loops never became idle
+	k.flush() // frames are still unsent only if the loops never became idle
 	snap := linkSnapshot{ID: k.id, Log: slices.Clone(k.replay.buf[k.replay.head:]), Acked: k.replay.acked, Received: k.received, Age: time.Since(k.created)}
 	if k.conn != nil {
 		snap.Wire = k.conn.snapshot(p)
@@ -155,14 +156,15 @@ func (s *stream) snapshot(id uint32) streamSnapshot {
 	return streamSnapshot{id, s.name.URI, s.conn.Snapshot(), s.sendWindow, s.recvWindow, s.windowSize, s.peerClosed, s.owesReceipt, s.wantsReceipt}
 }
 
-// snapshotOrphans saves the streams of closed links under one disconnected link, which no peer knows and so none can resume.
+// snapshotOrphans saves the streams that have outlived their links. It lists them under a dummy link with a random ID,
+// so that no peer can resume that link.
 func (sh *shard) snapshotOrphans() []linkSnapshot {
 	if len(sh.orphans) == 0 {
 		return nil
 	}
 	snap := linkSnapshot{ID: rand.Text()}
 	for s := range sh.orphans {
-		snap.Streams = append(snap.Streams, s.snapshot(uint32(len(snap.Streams)+1))) // IDs are unique only within a link
+		snap.Streams = append(snap.Streams, s.snapshot(uint32(len(snap.Streams)+1))) // renumber: IDs of different links may collide
 	}
 	return []linkSnapshot{snap}
 }
@@ -289,7 +291,7 @@ func (o *Outer) Restore(l *engine.Loop, snap *Snapshot, p Passage) {
 func (o *Outer) CountUnauthorized(l *engine.Loop, next []*OuterName) map[string]int {
 	sh, counts := o.shards[l.Index()], make(map[string]int)
 	for _, k := range sh.links {
-		if k.lastBind == nil { // its only streams are orphans, which a reload keeps
+		if k.lastBind == nil { // this link only holds streams of closed links, which survive a reload
 			continue
 		}
 		req, _ := k.parseBind()
@@ -332,7 +334,7 @@ func (in *Inner) Restore(l *engine.Loop, snap *Snapshot, p Passage) {
 		names[uri] = &n.Name
 	}
 	for _, s := range snap.Links {
-		if s.Wire == nil && !s.Begun && len(s.Streams) > 0 { // restoreLink would close it at once, and reset the streams before they have conns
+		if s.Wire == nil && !s.Begun && len(s.Streams) > 0 { // such a link cannot resume, and restoreLink would reset its streams too early
 			sh.restoreOrphans(&s, p, names)
 		} else {
 			sh.restoreLink(&s, p, names)
@@ -356,7 +358,7 @@ func (sh *innerShard) restoreLink(s *linkSnapshot, p Passage, names nameTable) {
 	ref := &linkRef{id: s.ID, shard: sh, outerLoop: s.Loop}
 	var reply bindReply
 	if err := json.Unmarshal(s.News, &reply); err == nil {
-		ref.results = reply.Names // so that they are not logged again
+		ref.results = reply.Names // avoid logging the bound names again
 	}
 	k := sh.newLink(ref)
 	k.outer, k.nonce, k.peerNonce, k.lastReply = s.Gateway, s.Ours, s.Theirs, s.News
@@ -369,7 +371,7 @@ func (sh *innerShard) restoreLink(s *linkSnapshot, p Passage, names nameTable) {
 		ref.outer.links = append(ref.outer.links, ref)
 	})
 	k.restore(s, p, names)
-	_, _ = k.verifyReply() // without a reply, nothing is verified until the next one
+	_, _ = k.verifyReply() // on an error, no name is verified until the next bind reply
 	k.sendBind(true)
 	k.stateChanged()
 }

@@ -13,8 +13,8 @@ const Subprotocol = "socks/5+"
 const (
 	socksVersion = 5
 
-	methodDedicated = 0x00 // "no authentication"
-	methodLink      = 0x80 // the first method reserved for private use
+	methodDedicated = 0x00 // the method "no authentication", which selects a dedicated tunnel
+	methodLink      = 0x80 // the first method for private use, which selects a multiplexed link
 	methodNone      = 0xFF
 
 	commandBind = 2

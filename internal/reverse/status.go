@@ -20,7 +20,7 @@ type Status struct {
 	// The following fields are set only at the outer gateway.
 	Refusals       map[Refusal]uint64
 	LastRefusal    *RefusedBind
-	ActiveRefusals []RefusedBind // refusals to peers that stay connected for other names; At is when they connected
+	ActiveRefusals []RefusedBind // names refused to peers that remain connected; At is the connection time
 
 	// The following fields are set only at the inner gateway.
 	Err      error    // the error of the last failed dial; reset when a name is bound
@@ -40,7 +40,7 @@ type NameStatus struct {
 	Waiting     int           // clients that are queued or offered
 	LongestWait time.Duration // how long the oldest queued client has waited
 	TotalWait   time.Duration // the sum of the served clients' waiting times
-	Retries     uint64        // repeated offers of a client
+	Retries     uint64        // how often a client had to be offered to a tunnel again
 	TimedOut    uint64
 	TurnedAway  uint64     // clients rejected because the queue was full
 	Missing     string     // why the name has no tunnel; empty if it has one
@@ -48,12 +48,13 @@ type NameStatus struct {
 	LostAt      time.Time
 }
 
-// A PeerStatus sums up the tunnels of one name to one gateway. With dedicated tunnels, only its address is known.
+// A PeerStatus summarizes the tunnels between this gateway and one peer gateway for one name. With dedicated tunnels,
+// the peer does not identify itself, so Gateway is empty.
 type PeerStatus struct {
 	Gateway
 	Addr        netip.Addr
 	Certificate string // the first name in the peer's certificate; set at the outer gateway
-	Multiplexed bool   // the tunnels are links
+	Multiplexed bool   // the tunnels are multiplexed links rather than dedicated tunnels
 	State       State  // the best state among the tunnels
 	Refused     string // why the name was refused; set at the inner gateway
 	Tunnels     int
@@ -64,7 +65,7 @@ type PeerStatus struct {
 // A State says whether a tunnel gets clients for a name.
 type State uint8
 
-// The states, from best to worst.
+// The states of a tunnel, from best to worst.
 const (
 	Up       State = iota
 	Draining       // the inner gateway accepts no new clients
@@ -224,7 +225,8 @@ func (sh *innerShard) collect(s *Status) {
 	}
 }
 
-// resultIndex finds the result for a name, or else for the bound parent under which its clients arrive, or returns -1.
+// resultIndex returns the index in ref.results of the bind result for n, or else for a bound parent URI that covers n.
+// It returns -1 if there is neither.
 func (ref *linkRef) resultIndex(n *InnerName) int {
 	if i := slices.IndexFunc(ref.results, func(r bindResult) bool { return r.Name == n.URI }); i >= 0 {
 		return i

@@ -15,7 +15,7 @@ type stream struct {
 	link   *link
 	name   *Name
 	conn   *engine.Carried
-	waiter *waiter // at the outer gateway, until the inner one has accepted the stream
+	waiter *waiter // the client's waiter at the outer gateway; nil once the stream is accepted
 
 	id         uint32
 	sendWindow int32  // bytes that this side may still send
@@ -35,9 +35,10 @@ type stream struct {
 type streamSet map[*stream]struct{}
 
 const (
-	minWindow = 64 << 10 // also the initial window, which both gateways assume
+	minWindow = 64 << 10 // the smallest flow-control window, and the initial one on both sides
 	maxWindow = 4 << 20
-	// A window update is sent when half of the window is free, or maxUpdateStep bytes of a large one.
+	// maxUpdateStep caps how many bytes of the receive window may become free before a window update is sent. For
+	// smaller windows, the update is sent when half is free.
 	maxUpdateStep = 512 << 10
 )
 
@@ -57,8 +58,8 @@ func (s *stream) send(typ frameType, payload []byte) {
 	}
 }
 
-// linkLost ends a stream whose link has closed. A slow client may still read the data that has arrived, which ends in a
-// reset unless the peer had finished.
+// linkLost ends a stream whose link has closed. A slow client can still read the data that has already arrived. It then
+// sees a reset, unless the peer had finished sending.
 func (s *stream) linkLost() {
 	if s.conn.Unread() > 0 {
 		s.conn.ReceiveReset()
@@ -147,9 +148,9 @@ func (s *stream) Delivered(n int) {
 	s.send(typeWindowUpdate, increment[:])
 }
 
-// tuneWindow runs each time the service has read half a window. If that took about one round trip or less and the
-// service is keeping up, the window may be the bottleneck and is doubled. It thus settles at a small multiple of the
-// bandwidth-delay product. A stream that has slowed down gives its window back.
+// tuneWindow resizes the receive window each time the service has read half of it. If that took about one round trip or
+// less and the service is keeping up, the window may be the bottleneck and is doubled. It thus settles at a small
+// multiple of the bandwidth-delay product. If the stream has slowed down, the window is halved.
 func (s *stream) tuneWindow() {
 	elapsed, roundTrip := s.link.ticks-s.epochStart, s.link.rtt.min+2 // with slack for jitter and the coarse clock
 	switch {
@@ -195,8 +196,8 @@ func (s *stream) Release(reset bool) {
 	}
 }
 
-// closedByReset is the payload of a typeClose for a stream that was aborted. Unlike a typeReset, it lets the peer
-// deliver the data that it has buffered. Release 1.3.0 ignores the payload.
+// closedByReset is the payload of a typeClose frame for a stream that was aborted. Unlike a typeReset frame, it lets
+// the peer deliver its buffered data before the reset. Release 1.3.0 ignores the payload and sees a normal close.
 const closedByReset = 1
 
 var _ engine.ResettingCarrier = (*stream)(nil)

@@ -19,7 +19,7 @@ type waiter struct {
 	shard   *outerShard
 	name    *OuterName
 	conn    *engine.Carried
-	client  netip.AddrPort // zero for a health check
+	client  netip.AddrPort // the client's address; zero for a health check
 	started time.Time
 	timer   *engine.Timer // nil once the wait is over
 
@@ -32,7 +32,7 @@ type waiter struct {
 // An offer is a stream or an idle connection on which a client has been announced.
 type offer interface{ cancelOffer() }
 
-const maxWaiters = 10_000 // per name
+const maxWaiters = 10_000 // the most clients that may wait for one name
 
 func (sh *outerShard) dial(n *OuterName, open func(*engine.Conn) engine.Handler) {
 	w := &waiter{shard: sh, name: n, started: time.Now()}
@@ -41,7 +41,7 @@ func (sh *outerShard) dial(n *OuterName, open func(*engine.Conn) engine.Handler)
 	waiting := n.waiting.Add(1)
 	w.conn.Dial(open)
 	switch {
-	case w.timer == nil: // open has closed the conn
+	case w.timer == nil: // the open callback has already closed the conn
 	case waiting > maxWaiters:
 		n.turnedAway.Add(1)
 		w.conn.Fail(outage.Unavailable(fmt.Sprintf("%d clients are already waiting for an inner gateway for %s", maxWaiters, n.Label)))
@@ -71,7 +71,7 @@ func (w *waiter) dequeue() {
 func (w *waiter) startOffer(o offer) []byte {
 	w.dequeue()
 	early := w.conn.Queued()
-	early = early[:min(len(early), minWindow)] // a new stream may send no more
+	early = early[:min(len(early), minWindow)] // a new stream must stay within its initial window
 	w.offer, w.sentEarly = o, len(early)
 	if w.offers > 0 {
 		w.name.retries.Add(1)
@@ -119,8 +119,8 @@ func (w *waiter) Release(bool) {
 	}
 }
 
-// These methods complete [engine.Carrier]. A connecting conn transfers nothing, and its service dials again after a
-// reload.
+// Addr and the following methods implement the rest of [engine.Carrier]. A waiter carries no data. It does not survive
+// a reload, after which the service dials again.
 func (w *waiter) Addr() netip.AddrPort    { return w.name.Addr }
 func (w *waiter) Lasts() bool             { return false }
 func (w *waiter) Take([]byte) (int, bool) { return 0, true }
