@@ -33,7 +33,7 @@ type Column struct {
 	Uints   []uint64
 	Strings []string
 	Bytes   [][]byte
-	Same    []int // index pairs (i, j): Bytes[i] is omitted, because it is the same memory as Bytes[j]
+	Same    []int // index pairs (i, j), each saying that Bytes[i] was omitted as a duplicate of Bytes[j]
 	Structs *Table
 
 	shared bool // the elements of Bytes are in use elsewhere, so gob must not decode into them

@@ -20,7 +20,7 @@ func Append(t *Table, rows any) (err error) {
 		return nil
 	}
 	defer func() {
-		if v := recover(); v != nil { // a column is shorter than its table
+		if v := recover(); v != nil { // a damaged table panics if a column has too few values
 			err = fmt.Errorf("damaged columns: %v", v)
 		}
 	}()
@@ -104,7 +104,8 @@ func (c *Column) fillBytes(t reflect.Type, to cells) error {
 			c.Bytes[c.Same[i]] = c.Bytes[c.Same[i+1]]
 		}
 		for i := range to.len() {
-			// Otherwise, whether an empty slice is nil would depend on the previous batch.
+			// Leave an empty value nil. Otherwise, whether it is nil would depend on the memory reused from the
+			// previous batch.
 			if b := c.Bytes[i]; len(b) > 0 {
 				*cell[[]byte](to, i) = b
 			}

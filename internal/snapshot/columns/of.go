@@ -19,7 +19,8 @@ func (t *Table) Set(rows any) *Table {
 	return t
 }
 
-// addFields adds columns to the empty table t for the fields of rows, which are structs of the type of.
+// addFields adds to the empty table t one column for each field of rows. The parameter of is the struct type of the
+// rows.
 func (t *Table) addFields(of reflect.Type, rows cells) {
 	t.Len = rows.len()
 	for f := range of.Fields() {
@@ -45,7 +46,7 @@ func (t *Table) addField(f reflect.StructField, from cells) {
 	c := t.addColumn(f.Name)
 	switch k := f.Type.Kind(); {
 	case isStruct(f.Type):
-		if c.setStructs(f.Type, from); len(c.Structs.Columns) == 0 { // only unexported fields are set
+		if c.setStructs(f.Type, from); len(c.Structs.Columns) == 0 { // drop the column if no exported field is set
 			c.Structs.Reset()
 			t.Columns = t.Columns[:len(t.Columns)-1]
 		}
@@ -138,7 +139,8 @@ func (c *Column) setSlices(from cells) {
 	}
 }
 
-// sharedSize is the length in bytes from which deduplicating a byte slice costs less than writing it again.
+// sharedSize is the minimum length in bytes of a byte slice that is worth deduplicating. Shorter ones are cheaper to
+// write again.
 const sharedSize = 64
 
 // addInterfaces adds a column for each concrete type that the interface field f holds.

@@ -22,9 +22,9 @@ type Format struct {
 	Reads  byte // the highest version that it reads; it also reads all lower ones
 }
 
-// The formats that members exchange.
+// The formats that cluster members exchange.
 var (
-	Metadata  = Format{"metadata of members", 1, 1} // announces the versions that a member writes of the formats below
+	Metadata  = Format{"metadata of members", 1, 1} // lists the versions in which a member writes the other formats
 	Record    = Format{"records", 1, 1}
 	Advert    = Format{"adverts", 1, 1}
 	Greeting  = Format{"links", 1, 2} // the greeting of a link between members, and its heartbeats
@@ -35,9 +35,9 @@ var (
 // Tunnel is the protocol between an inner and an outer gateway.
 var Tunnel = Format{"tunnels", 1, 1}
 
-// State is the snapshot that a process hands to its successor. gob identifies its fields by name. Each of the versions
-// 2 to 5 adds kinds of connection. A version above 1 is written only if the new binary has reported in its preflight
-// check that it can read it.
+// State is the format of the snapshot that a process hands to its successor in a reload. It is encoded with gob, which
+// identifies fields by name. Versions 2 to 5 each support more kinds of connection. A version above 1 is written only
+// if the new binary has reported in its preflight check that it can read that version.
 var State = Format{"state of a reload", 1, 5}
 
 // An Unknown is the error for a version that this release cannot read.

@@ -51,7 +51,7 @@ func MarkStream(r *http.Request) {
 	}
 }
 
-// Exempt keeps ln accepting during a pause.
+// Exempt makes ln continue to accept connections during [Listeners.Pause].
 func (l *Listeners) Exempt(ln net.Listener) {
 	l.servers.mu.Lock()
 	defer l.servers.mu.Unlock()
@@ -74,12 +74,12 @@ func (l *Listeners) setPaused(paused bool) {
 
 	var deadline time.Time
 	if paused {
-		deadline = time.Unix(1, 0) // net/http retries an Accept that times out
+		deadline = time.Unix(1, 0) // a past deadline pauses the server, since net/http retries an Accept that times out
 	}
 	for _, ln := range open {
 		d, ok := ln.(interface{ SetDeadline(time.Time) error })
 		if ok && !slices.Contains(exempt, ln) && d.SetDeadline(deadline) == nil && paused {
-			_, _ = ln.Accept() // times out, but only after the server's own call has returned
+			_, _ = ln.Accept() // wait until the server's pending Accept has returned; this call then times out
 		}
 	}
 	for _, server := range list {

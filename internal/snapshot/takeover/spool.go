@@ -9,8 +9,8 @@ import (
 	"syscall"
 )
 
-// A Spool is the descriptor of a file in memory. The old process streams a large part of its state into it, so that it
-// never holds that part on its heap.
+// A Spool is the file descriptor of an in-memory file. During a reload, the old process streams a large part of its
+// snapshot into the file, so that it never has to hold that part on its heap.
 type Spool int
 
 // Write implements [io.Writer].

@@ -6,8 +6,9 @@ import (
 	"path/filepath"
 )
 
-// pathVariable names the environment variable that passes startPath to the new process. That process cannot verify the
-// path, because after a rollback it leads to another binary. Older releases pass the variable on unchanged.
+// pathVariable names the environment variable that passes [StartPath] to the new process of a reload. The new process
+// trusts the value, because after a rollback the path legitimately leads to a different binary. Older releases pass the
+// variable on unchanged.
 const pathVariable = "KZFAST_TAKEOVER_PATH"
 
 var startPath = findStartPath()
@@ -27,8 +28,8 @@ func findStartPath() string {
 	return pathTo(running, os.Args[0])
 }
 
-// pathTo returns the absolute path that a shell finds for command, or "" if that does not lead to the file binary. A parent
-// process may pass anything as the first argument.
+// pathTo returns the absolute path that a shell would find for command, or "" if that path does not resolve to binary.
+// The check is needed because a parent process may pass anything as argv[0].
 func pathTo(binary, command string) string {
 	path, _ := exec.LookPath(command) // LookPath returns the path even with exec.ErrDot
 	path, _ = filepath.Abs(path)
