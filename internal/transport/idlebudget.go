@@ -33,7 +33,8 @@ type IdleEntry struct {
 	since        int64
 }
 
-// A list has the entries of one loop. Other goroutines read only its atomics.
+// A list holds the idle connections of one event loop, ordered by age. Other goroutines may read only its atomic
+// fields.
 type list struct {
 	ring   IdleEntry // ring.newer is the oldest entry, and ring.older the newest
 	peak   int64     // the greatest length since a connection was last discarded
@@ -41,7 +42,7 @@ type list struct {
 
 	length atomic.Int64
 	oldest atomic.Int64 // the timestamp of the oldest entry, if there is one
-	_      [64]byte     // loops share no cache line
+	_      [64]byte     // padding that prevents false sharing between loops
 }
 
 // An IdleBudget is a limit on the idle connections of all loops.
@@ -78,7 +79,8 @@ func (b *IdleBudget) Add(loop int, e *IdleEntry, c IdleConn, now time.Time) {
 	}
 }
 
-// Remove takes e out of its budget, if it is in one, for a connection that will be added again. It is called on its loop.
+// Remove takes e out of its budget, if it is in one. Use it for a connection that will become idle again, and Discard
+// for one that closes. It must be called on the connection's loop.
 func (e *IdleEntry) Remove() {
 	l := e.list
 	if l == nil {
@@ -112,7 +114,8 @@ func (b *IdleBudget) Len() (n int) {
 	return n
 }
 
-// excess returns the number of connections above the limit. Far below the limit, it reads nothing from the loops.
+// excess returns the number of idle connections above the limit, or at most 0 if there are none. While the total is far
+// below the limit, it avoids reading the counters of each loop.
 func (b *IdleBudget) excess() int {
 	if bound := int(b.peaks.Load()); bound == 0 || bound <= b.limit(bound) {
 		return 0
@@ -130,9 +133,10 @@ func (b *IdleBudget) Enforce() {
 	b.post(loop, func() { b.evict(loop) })
 }
 
-// evict closes the excess connections of a loop, until another loop has an older one.
+// evict closes the oldest idle connections of a loop while the budget is exceeded. It stops when another loop has an
+// older connection.
 func (b *IdleBudget) evict(loop int) {
-	defer b.post(loop, func() { // the limit may depend on descriptors, which are closed at the end of this turn
+	defer b.post(loop, func() { // recheck in the next turn, once the descriptors that the limit may count are closed
 		b.evicting.Store(false)
 		b.Enforce()
 	})

@@ -14,7 +14,8 @@ type Peer struct {
 	Trusted bool           // The current request comes from a trusted proxy, or from an authenticated member.
 
 	// Chain is the client's verified certificate chain. TLSChain is the chain from the TLS handshake, which may be a
-	// proxy's. Either may belong to a cluster member, so logins use accept.CertificateOn.
+	// proxy's. Either may belong to a cluster member instead, so authentication must use accept.CertificateOn rather
+	// than these fields.
 	Chain, TLSChain []*x509.Certificate
 }
 
@@ -25,13 +26,13 @@ func (p Peer) IsUnvouchedRelay() bool { return p.Source == Header && !p.Trusted 
 // A Source says where the client address of a connection comes from.
 type Source uint8
 
-// Header and Member apply to one request, and the other sources to the whole connection.
+// The sources of a client address. Header and Member apply to one request, and the others to the whole connection.
 const (
 	Socket   Source = iota // The client is the socket's remote end.
 	Preamble               // The address comes from the PROXY protocol or a reverse tunnel.
 	HTTP2                  // The address is that of the HTTP/2 connection that carries the stream.
-	Header                 // The request has X-Forwarded-For or Forwarded, or a member's voucher that was not verified.
-	Member                 // The address comes from the verified voucher of a relaying member.
+	Header                 // The address comes from X-Forwarded-For or Forwarded, or a relaying member's claim was not verified.
+	Member                 // A relaying cluster member has stated the address, and its claim was verified.
 )
 
 // SenderOf returns the connection of the proxy or member that forwarded the current request. For a direct client it

@@ -7,10 +7,10 @@ import "time"
 //	a.Conn ──▶ a.Data ──▶ b.Conn
 //	a.Conn ◀── b.Data ◀── b.Conn
 //
-// Each [SpliceEnd] is the handler of its connection. A caller that needs to count or filter the bytes, or to act after the
-// close, embeds or wraps the End. The package copies nothing and starts no goroutine.
+// Each [SpliceEnd] is the handler of its connection. A caller that needs to count or filter the bytes, or to act after
+// the close, embeds or wraps the SpliceEnd. A splice copies nothing and starts no goroutine.
 
-// A SpliceConn is a connection on an event loop; see session.Transport.
+// A SpliceConn is the subset of [Transport] that a splice needs.
 type SpliceConn interface {
 	Send(p []byte)
 	Congested() bool
@@ -26,7 +26,7 @@ type SpliceConn interface {
 
 // A SpliceEnd is one side of a splice.
 type SpliceEnd struct {
-	// Conn is nil once it has closed.
+	// Conn is this side's connection, or nil once it has closed.
 	Conn SpliceConn
 	// Framed says that Conn's protocol can detect truncation by itself. If the other side fails, Conn is then closed
 	// after its queued data has been sent, instead of being reset.
@@ -63,7 +63,8 @@ func (e *SpliceEnd) Drained() {
 	}
 }
 
-// EOF forwards a half-close. When both sides have half-closed, or the other cannot, both are closed.
+// EOF forwards a half-close to the other side. It closes both sides if both have now half-closed, or if the other side
+// does not support half-close.
 func (e *SpliceEnd) EOF() {
 	e.SawEOF = true
 	if to := e.peer.Conn; to == nil || e.peer.SawEOF || !to.CloseWrite() {

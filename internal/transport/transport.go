@@ -16,8 +16,7 @@ import (
 type Transport interface {
 	// Write queues a copy of p. All writes of one turn of the loop are sent in one system call at the end of the turn.
 	Write(p []byte)
-	// Send writes p at once when nothing is queued and copies what the
-	// kernel did not take.
+	// Send writes p at once if nothing is queued, and queues a copy of any bytes that the kernel does not accept.
 	Send(p []byte)
 	// Lend is like Send, but queues p without copying it, so many streams can share it. p must never be modified again.
 	Lend(p []byte)
@@ -61,14 +60,15 @@ type Transport interface {
 	// Backlog reports whether output is blocked because the peer reads too slowly. mark grows as the peer receives
 	// data.
 	Backlog() (mark int64, isBehind bool)
-	// Unanswered returns the time since the peer's latest packet while retransmissions fail, and otherwise 0.
+	// Unanswered returns the time since the peer's latest packet if TCP retransmissions to the peer are going
+	// unanswered. Otherwise it returns 0.
 	Unanswered() time.Duration
 	// WriteSize returns the preferred maximum size of one write, in bytes.
 	WriteSize() int
 	// Retired reports whether the transport must not be reused, because its tunnel takes no new clients.
 	Retired() bool
-	// Receipts returns the delivery receipts of a reverse tunnel's stream. For other transports, their methods do
-	// nothing.
+	// Receipts returns the delivery receipts of a reverse tunnel's stream. Other transports return an implementation
+	// that does nothing.
 	Receipts() Receipts
 	// Verify probes the peer. The transport fails soon if the peer is gone.
 	Verify()
@@ -83,8 +83,8 @@ type Transport interface {
 	// Control calls fn with the socket, to set options. It fails if the transport has no socket of its own.
 	Control(fn func(fd int) error) error
 
-	// A [Filter] disables the remaining methods, because it may split its input, and because the others bypass Write
-	// and Close.
+	// A [Filter] disables the remaining methods. It may split the reads that it delivers, and CloseWrite, SendFile and
+	// SpliceFrom would bypass its Write and Close.
 
 	// DeliversWholeReads reports whether each call of Handler.Data delivers the whole result of one socket read.
 	DeliversWholeReads() bool
@@ -99,8 +99,8 @@ type Transport interface {
 	SpliceFrom(fd, n int) (moved int)
 }
 
-// Defaults provides default implementations of the [Transport] methods that not every transport supports. It takes no
-// memory unless it is a struct's last field.
+// Defaults provides default implementations of the [Transport] methods that not every transport supports. Do not embed
+// it as a struct's last field, where Go pads a zero-size field.
 type Defaults struct{}
 
 func (Defaults) Peer() Peer                            { return Peer{} }
