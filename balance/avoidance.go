@@ -34,7 +34,8 @@ func (t *Target) verdict(isProxied bool) *outcomes.Verdict {
 // pickAvoidingUnhealthy chooses a target in a group where some targets are avoided as unhealthy. It returns a healthy one,
 // unless the client is a recovery trial, or has failed to connect to the healthy ones.
 func (d *Directory) pickAvoidingUnhealthy(g *group, q *Query, isProxied bool) *Target {
-	// A client that keeps coming back from a healthy member may be able to reach only an avoided one, as through a VPN.
+	// A client that keeps returning to the balancer after redirects to a healthy member may be able to reach only an
+	// unhealthy one, for example through a VPN. So all targets are candidates for that client.
 	keepsReturning := slices.ContainsFunc(g.targets, func(t *Target) bool { return q.Cookie.returned(&t.ids) > maxReturns })
 	if keepsReturning {
 		return d.place(g.all, q, isProxied)
@@ -58,7 +59,8 @@ func (d *Directory) claimTrial(g *group, q *Query, isProxied bool) *Target {
 	awaitsTrial := func(t *Target) bool {
 		r := t.recordFor(isProxied)
 		isInconclusive := q.MayNotArrive && r == t.arrived
-		// If the affinity cookie names t, this pick has already decided against following it. A trial must not undo that.
+		// If the affinity cookie names t, the client is being moved away from t, so a trial must not send it back
+		// there.
 		isLeavingTarget := q.Cookie.Outcome(t) == Hit
 		return r.isTrialDue(now) && !isInconclusive && !isLeavingTarget
 	}
@@ -85,8 +87,8 @@ func (r *healthRecord) isTrialDue(now int64) bool {
 	return r.verdict.Load().IsAvoided && r.nextTrial.Load() <= now
 }
 
-// claimControl reports whether the client that would go to t is to be sent elsewhere as a control. That shows whether
-// other members would serve the clients that t fails.
+// claimControl reports whether a client that would go to the failing target t should be sent to another member instead,
+// as a control group. The result shows whether only t fails, or all members do.
 func (q *Query) claimControl(t *Target, isProxied bool) bool {
 	r := t.sessions
 	if !isProxied && !q.MayNotArrive && t.arrived.isControlDue.Load() {
@@ -100,13 +102,13 @@ func (q *Query) claimControl(t *Target, isProxied bool) bool {
 }
 
 // isAffinityReleased reports whether a sticky client may be sent elsewhere, although its cookie names the unhealthy
-// target t, whose health state is v. That is the case once t has been avoided for longer than a deploy takes, and the
-// client has tried t during that period. Any balancer can tell from the cookie's timestamp that the client has tried,
-// and this one also from [healthRecord.attempts].
+// target t, whose health state is v. It may once t has been avoided for longer than a typical deploy, and the client
+// has tried t during that period. The cookie's timestamp shows such an attempt to every balancer. This balancer also
+// consults [healthRecord.attempts].
 //
 // A web page makes many requests at once, so a plain HTTP client is released only if t was still failing backSoon
 // seconds after the timestamp in its cookie. A client that opens two WebSockets at once can still be released from a
-// member that has just been repaired, and so can one that has only received a 4xx response there.
+// member that has just been repaired, and so can a client that has only received a 4xx response there.
 func (q *Query) isAffinityReleased(t *Target, v *outcomes.Verdict) bool {
 	if !v.ReleasesAffinity {
 		return false
@@ -119,11 +121,12 @@ func (q *Query) isAffinityReleased(t *Target, v *outcomes.Verdict) bool {
 	return !q.IsPlain || !date.Add(backSoon*time.Second).After(v.LastFailure)
 }
 
-// noteAttempt records that a client is served at or relayed to t, if t is avoided and the client's cookie names it.
-// Chromium stores no cookie from a rejected handshake, so the cookie's timestamp would never show that attempt.
+// noteAttempt records that a sticky client has tried its unhealthy target t, so that its next connection may go
+// elsewhere. The cookie's timestamp cannot always show the attempt, because Chromium stores no cookie from a rejected
+// handshake.
 //
-// Clients with the same address and the same cookie timestamp share a bit. Attempts are therefore not recorded in the
-// first seconds after t became unhealthy, when all other clients are using their old cookie for the last time.
+// Clients with the same address and cookie timestamp are indistinguishable. Attempts are therefore not recorded in the
+// first seconds after t became unhealthy, when many clients still have their old cookie.
 func (q *Query) noteAttempt(t *Target) {
 	if t.verdict(true).IsLasting && q.Cookie.Outcome(t) == Hit {
 		word, bit := q.attemptBit(t)
@@ -131,8 +134,9 @@ func (q *Query) noteAttempt(t *Target) {
 	}
 }
 
-// attemptBit returns the bit in [healthRecord.attempts] for the client's address and cookie. Clients share bits, which
-// matters only once hundreds have been sent to t without a success.
+// attemptBit returns the bit that records whether this client has tried the unhealthy target t. It hashes the client's
+// address and cookie timestamp into [healthRecord.attempts]. Hash collisions matter only once hundreds of clients have
+// failed at t.
 func (q *Query) attemptBit(t *Target) (word *atomic.Uint64, bit uint64) {
 	var buf [16]byte
 	key := binary.BigEndian.AppendUint64(appendPrefix(buf[:0], q.Client), uint64(q.Cookie.date(&t.ids).Unix()))

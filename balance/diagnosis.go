@@ -171,8 +171,9 @@ func (d *Directory) Peers() []Peer {
 	return peers
 }
 
-// isUnproven reports whether t's service has had no client yet, or has failed its latest one. It is false if the
-// member sends no health reports for the service, since proof would never come. The caller must hold Directory.mu.
+// isUnproven reports whether t's service is not known to work: it has had no client yet, or has failed its latest
+// client. The result is false if the member sends no health reports, because it would otherwise stay true forever. The
+// caller must hold Directory.mu.
 func (t *Target) isUnproven() bool {
 	e := &t.sessions.estimate
 	lacksSuccess := e.Attempts == 0 || e.Streak > 0

@@ -6,7 +6,7 @@ import "slices"
 // has only the targets with the best [Standing], and lists unhealthy ones separately. Conditions that depend on the
 // client are in this file, and a pick calls [Directory.isEligible] for each target that it considers.
 
-// A basis is the reason why a pick considers a target. It decides which eligibility checks apply.
+// A basis is the reason why a target is a candidate for a client. It decides which eligibility checks apply.
 type basis uint8
 
 const (
@@ -60,8 +60,9 @@ func (d *Directory) whyIneligible(g *group, q *Query, t *Target, on basis) strin
 	return ""
 }
 
-// hasJustFailedAt reports whether the client was at t's member moments ago and did not get in. Most clients that return so soon
-// open a second connection, or had a short one. So it takes a failed probe of the member, or many returns in a row.
+// hasJustFailedAt reports whether the client has just failed to connect to t's member. A quick return to the balancer
+// is no proof, because the client may be opening a second connection. So a return counts only if a probe of the member
+// has failed too, or after more than maxReturns in a row. A member in q.Avoid always counts.
 func (q *Query) hasJustFailedAt(t *Target) bool {
 	n := q.Cookie.returned(&t.ids)
 	isRefused := n > 0 && t.load.hasProbeFailed.Load()

@@ -118,8 +118,8 @@ func (d *Directory) applyReport(member string, r outcomes.Report) {
 	}
 	for _, b := range r.Misses {
 		for _, m := range d.members {
-			// A redirected client that never arrived is reported seconds late. Ignore the report if another client has reached
-			// the member since.
+			// A failed redirect is reported several seconds late. Ignore the report if another client has reached the
+			// member since.
 			if e := &m.arrived.estimate; uint32(m.load.tag) == b.Key && b.Value.At.After(e.LastSuccess) {
 				e.Add(b.Value)
 			}

@@ -29,8 +29,8 @@ func (s sharedOffer) isBetter(other sharedOffer) bool {
 	) < 0
 }
 
-// bestSharedOffers chooses, for each URI that several members advertise, the member that gets the clients which are
-// served here or relayed. The caller must hold Directory.mu.
+// bestSharedOffers chooses one member for each URI that several members advertise. Clients that are served here or
+// relayed, rather than redirected, go to that member. The caller must hold Directory.mu.
 func (d *Directory) bestSharedOffers() map[reference]sharedOffer {
 	if d.shared == 0 {
 		return nil

@@ -157,7 +157,8 @@ func (r *healthRecord) update(a outcomes.Assessment, now time.Time) {
 		verdict := a.Verdict
 		r.verdict.Store(&verdict)
 	}
-	// Each control client requires a new failure, so controls stop as soon as an outage of all members ends.
+	// Send one client to another member for each new failure, to test whether that member fails too. These tests thus
+	// stop as soon as the failures do.
 	if needsControl := a.Control != outcomes.NoControl; !needsControl || a.Streak() > old.Streak() {
 		r.isControlDue.Store(needsControl)
 	}

@@ -30,7 +30,7 @@ func (s *addressSet) add(client Client) {
 
 func (s *addressSet) addKey(key uint64) {
 	for i := range s {
-		// The last load finds the key if another goroutine has just stored it.
+		// Load again after a failed swap, because another goroutine may have just stored the same key.
 		if s[i].Load() == key || s[i].CompareAndSwap(0, key) || s[i].Load() == key {
 			return
 		}

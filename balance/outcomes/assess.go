@@ -2,11 +2,11 @@ package outcomes
 
 import "time"
 
-// Evidence is what a balancer knows about one member in a tick.
+// Evidence is the input to one member's health evaluation: its reported successes and failures, and its load.
 type Evidence struct {
 	Estimate
 	Previous  Assessment // the result of the last tick; zero at first
-	IsServing bool       // the member can take clients, unless a verdict prevents it
+	IsServing bool       // the member can take clients, as long as it is healthy
 
 	Conns  uint64 // the member's open sessions
 	Sent   uint64 // total clients that this balancer has redirected or relayed to the member
@@ -20,15 +20,15 @@ type Verdict struct {
 	IsAvoided bool // the member gets no new clients; never set if balancers only observe
 
 	// The following fields are set only for an avoided member.
-	TrialInterval    time.Duration // the interval at which each balancer sends it a trial client
-	IsQuiet          bool          // it has failed no client for a whole TrialInterval
-	IsLasting        bool          // it has failed a client at least lastingTime after the verdict
-	ReleasesAffinity bool          // a sticky client that has been sent there since the verdict goes elsewhere
-	Since            time.Time     // when the verdict was reached
+	TrialInterval    time.Duration // how often each balancer sends the member a client to test its recovery
+	IsQuiet          bool          // the member has failed no client for a whole TrialInterval
+	IsLasting        bool          // the member was still failing lastingTime after it was declared unhealthy
+	ReleasesAffinity bool          // sticky clients that have tried the unhealthy member may go elsewhere
+	Since            time.Time     // when the member was declared unhealthy
 	LastFailure      time.Time
 
-	// Control is set for a member that keeps failing, as long as there is no evidence of whether other members would
-	// fail too.
+	// Control says which clients of a failing member may be sent elsewhere, to test whether other members fail too. It
+	// is set only until that is known.
 	Control Control
 
 	// ExceedsShare is set while a member has less load than the others although it gets far more new clients. It may
@@ -47,19 +47,19 @@ const (
 	ControlWithAnyClient
 )
 
-// An Assessment is a verdict together with the state that the next call of [Assess] needs.
+// An Assessment is a member's health verdict together with the history that the next call of [Assess] needs.
 type Assessment struct {
 	Verdict
 	illness illness
 	turns   turns
 }
 
-// Streak returns the number of consecutive failures on which the verdict is based.
+// Streak returns how many clients in a row the member has failed.
 func (a *Assessment) Streak() int { return a.illness.streak }
 
-// Assess returns an assessment for each of members, which are the members that serve the same clients. Call it once per
-// [Tick]. If enforces is false, a verdict has only IsIll set. Assess is a pure function, and does not modify its
-// arguments.
+// Assess decides which members are unhealthy, by comparing members that serve the same clients. It returns one
+// assessment for each. Call it once per [Tick]. If enforces is false, unhealthy members are only marked with IsIll, and
+// not avoided. Assess is a pure function, and does not modify its arguments.
 func Assess(members []Evidence, enforces bool, now time.Time) []Assessment {
 	list := make([]Assessment, len(members))
 	for i := range members {

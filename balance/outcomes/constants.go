@@ -2,48 +2,51 @@ package outcomes
 
 import "time"
 
-// Constants for collecting outcomes.
+// Constants for counting the successes and failures of clients.
 const (
-	// Tick is the interval at which members settle, report and assess outcomes.
+	// Tick is the interval at which members count their successes and failures, exchange them, and evaluate health.
 	Tick = time.Second
 	// settleTicks is how long a session has to last to count as a success, unless it closes normally before that.
 	settleTicks = 4
-	// SettleTime is the longest time after its start in which a session can fail.
+	// SettleTime is how long after its start a session can still be counted as a failure.
 	SettleTime = (settleTicks + 1) * Tick
 	// ArrivalTicks is the time allowed for a redirected client to arrive at its member, and for that member to report
 	// it.
 	ArrivalTicks = 3
-	// shareDecay is the factor by which earlier outcomes in [Estimate.Share] decay in each tick that has clients.
+	// shareDecay is the factor by which older successes and failures lose weight in the success rate. It is applied in
+	// each tick that has clients.
 	shareDecay = 15.0 / 16
 )
 
-// Constants for reaching a verdict.
+// Constants for deciding that a member is unhealthy.
 const (
-	// minStreak is the number of consecutive clients that a member must fail to count as ill.
+	// minStreak is the number of consecutive clients that a member must fail to count as unhealthy.
 	minStreak = 12
-	// minAddresses is the number of distinct addresses that those clients must come from, unless the member has never
-	// seen that many.
+	// minAddresses is the number of distinct addresses that the failed clients must come from, so that one bad client
+	// cannot make a member unhealthy. It does not apply to a member that has never seen that many addresses.
 	minAddresses = 3
-	// affinityTime is how long after a verdict sticky clients still go to the member. It is longer than a typical
-	// deploy.
+	// affinityTime is how long sticky clients still go to a member after it is declared unhealthy. It is longer than a
+	// typical deploy, so that a deploy does not move them.
 	affinityTime = 30 * time.Second
-	// lastingTime is how long after a verdict the member must still have failed a client, for its sticky clients to be
-	// sent elsewhere. A member without such a failure has probably recovered.
+	// lastingTime is how long a member must keep failing after it is declared unhealthy, before its sticky clients may
+	// be sent elsewhere. A member whose failures stop sooner has probably recovered.
 	lastingTime = 10 * time.Second
-	// earlyTrialInterval is the interval between a balancer's trial clients during affinityTime. lateTrialInterval
-	// applies after that.
+	// Each balancer periodically sends an unhealthy member a trial client, to test whether it has recovered. The
+	// interval is earlyTrialInterval during affinityTime, and lateTrialInterval afterwards.
 	earlyTrialInterval = 5 * time.Second
 	lateTrialInterval  = 30 * time.Second
-	// quietTime is how long a verdict lasts without a failure. It leaves time for a late trial and its report.
+	// quietTime is how long after its last failure a member counts as healthy again. It is longer than
+	// lateTrialInterval, so that the result of another trial client can arrive first.
 	quietTime = 50 * time.Second
 )
 
 // Constants that limit how much balancing by load may prefer one member.
 const (
-	// maxTurns is the multiple of an equal share of new clients above which a member is no longer preferred for its low
-	// load. The manual promises 1.5, which leaves room for the delay of reports.
+	// maxTurns caps the new clients that a member gets for having a low load, as a multiple of an equal share. It is
+	// below the documented cap of 1.5, because load reports arrive with a delay.
 	maxTurns = 1.3
-	// minKept is the fraction of its new clients that a member must retain to be exempt from maxTurns.
+	// minKept is the fraction of a member's new clients that must stay connected for it to be exempt from the cap
+	// maxTurns.
 	minKept = 0.5
 	// turnDecay is the factor by which earlier client counts decay in each tick that has clients. It gives a memory of
 	// about 30 such ticks.

@@ -19,7 +19,7 @@ func (r *Recorder) BeginDial(client Client) Dial {
 	return Dial(tick + 1)
 }
 
-// EndDial records that d is over, with any result.
+// EndDial records that the client no longer waits for a backend connection, whether it got one or not.
 func (r *Recorder) EndDial(d Dial) {
 	if b, _ := r.bucketOf(d); b != nil {
 		b.dialing.Add(-1)
@@ -40,7 +40,8 @@ func (r *Recorder) GiveUp(d Dial, client Client) {
 	}
 }
 
-// bucketOf returns the bucket of d and its age in ticks. The bucket is nil if it has already settled.
+// bucketOf returns the counters of the tick in which the wait d began, and the age of d in ticks. b is nil if those
+// counters have already been added to the estimate.
 func (r *Recorder) bucketOf(d Dial) (b *bucket, age uint32) {
 	if r == nil || d == 0 {
 		return nil, 0

@@ -5,19 +5,19 @@ import "time"
 // An Estimate summarizes the outcomes of one member's recent clients. The zero value means that there were none.
 type Estimate struct {
 	Successes, Failures      float64 // counts with exponential decay; see shareDecay
-	Attempts                 uint16  // all clients so far, settled or not; it wraps around
-	Entered                  uint16  // those that the member's own balancer served locally; a [Recorder] leaves it 0
+	Attempts                 uint16  // all clients so far, even if their outcome is not known yet; it wraps around
+	Entered                  uint16  // the attempts that the member's own balancer served locally; a [Recorder] leaves it 0
 	LastSuccess, LastFailure time.Time
 	Streak                   int   // the failures since the last success; see [Recorder.Settle]
-	Limit                    Limit // the limit at which the latest failed clients have waited
+	Limit                    Limit // the configured limit, if any, at which the latest failed clients waited
 }
 
-// A Batch holds the settled outcomes of the clients that began within about one second.
+// A Batch holds the final success and failure counts of the clients that began within about one second.
 type Batch struct {
 	At                  time.Time
 	Successes, Failures int
-	Rejections          int   // failures blamed on the client; they lower the success rate, but leave the streak alone
-	Limit               Limit // the limit at which failed clients have waited
+	Rejections          int   // failures that are the client's fault; they lower the success rate, but do not affect health
+	Limit               Limit // the configured limit, if any, at which failed clients waited
 }
 
 // Add adds a batch to e. Any success in the batch ends the streak of failures.

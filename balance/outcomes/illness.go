@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// An illness tracks a member's streak of failures through the three steps that lead to a verdict. Each timestamp says
+// An illness tracks a failing member through the three steps after which it is declared unhealthy. Each timestamp says
 // when this balancer learned of the step, and is zero until then. The zero value describes a member that is not
 // failing.
 type illness struct {
@@ -15,8 +15,8 @@ type illness struct {
 	controlled time.Time // Another member, the control, has served a later client.
 	confirmed  time.Time // The member has failed a still later client, and at least minStreak in a row.
 
-	// age is the time since confirmed, counting only the ticks in which a control's latest client had not failed.
-	// Clients that fail on every member therefore slow it down.
+	// age is how long the member has been unhealthy while another member was serving clients. It stands still while all
+	// members fail, so that a shared outage does not move sticky clients.
 	age time.Duration
 }
 
@@ -25,7 +25,8 @@ func (m *Evidence) isFailing(now time.Time) bool {
 	return m.LastFailure.After(m.LastSuccess) && now.Sub(m.LastFailure) < quietTime
 }
 
-// next returns the state that follows v after one tick. m is the member that v describes, and is an element of members.
+// next returns the failure state of member m after one more tick. members lists all members that are compared,
+// including m.
 func (v illness) next(m *Evidence, members []Evidence, now time.Time) illness {
 	if !m.isFailing(now) {
 		return illness{}
@@ -36,8 +37,9 @@ func (v illness) next(m *Evidence, members []Evidence, now time.Time) illness {
 	}
 	v.streak = m.Streak
 
-	// One failure at the control delays a verdict, since a shared outage may be beginning. Only a streak of failures at
-	// the control ends a verdict.
+	// A control is another member that has served a client since m began to fail. One failure there keeps m from being
+	// declared unhealthy, since a shared outage may be beginning. Once m is unhealthy, it takes minStreak failures
+	// there to undo that.
 	isControl := func(o Evidence) bool {
 		return o.IsServing && o.LastSuccess.After(v.began) && o.Streak < minStreak && (v.isIll() || !o.isFailing(now))
 	}
@@ -57,7 +59,7 @@ func (v illness) next(m *Evidence, members []Evidence, now time.Time) illness {
 
 func (v illness) isIll() bool { return !v.confirmed.IsZero() }
 
-// avoid returns the verdict on the ill member m.
+// avoid returns the verdict that keeps new clients away from the unhealthy member m.
 func (v illness) avoid(m *Evidence, now time.Time) Verdict {
 	verdict := Verdict{IsIll: true, IsAvoided: true, Since: v.confirmed, LastFailure: m.LastFailure}
 	verdict.TrialInterval = earlyTrialInterval

@@ -1,17 +1,18 @@
 package outcomes
 
-// A Limit is a configured limit of a service, at which its clients wait for a backend. It explains a verdict to
-// operators, and has no part in reaching one. Its values are part of a [Report].
+// A Limit identifies a configured limit of a service that makes clients wait for a backend. It tells operators why a
+// member is unhealthy, and does not affect that decision. Its numeric values are sent in a [Report].
 type Limit uint8
 
-// The limits.
+// The limits at which a client may wait for a backend: none, the maximum number of connections, or their rate.
 const (
 	NoLimit Limit = iota
 	MaximumLimit
 	RateLimit
 )
 
-// Option returns the name of the option that sets l, or "" for [NoLimit] and for a limit of a later release.
+// Option returns the name of the configuration option that sets l. It returns "" for [NoLimit], and for an unknown
+// value from a member with a newer release.
 func (l Limit) Option() string {
 	switch l {
 	case MaximumLimit:

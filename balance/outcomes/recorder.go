@@ -7,7 +7,8 @@ import (
 	"time"
 )
 
-// numBuckets is a power of two above settleTicks, so that a bucket has settled before it is used again.
+// numBuckets is the size of the ring of per-tick counters. It is a power of two above settleTicks, so that a tick's
+// counts are final before its bucket is reused.
 const numBuckets = 8
 
 // A Recorder counts the successes and failures of one service's clients. It stores nothing per session: a success is a
@@ -16,11 +17,11 @@ const numBuckets = 8
 type Recorder struct {
 	tick     atomic.Uint32
 	attempts atomic.Uint32      // clients since the last tick
-	buckets  [numBuckets]bucket // by the tick in which a client began
+	buckets  [numBuckets]bucket // a ring of counters, indexed by the tick in which a client began
 	seen     addressSet         // addresses of all clients so far
 
 	mu          sync.Mutex
-	settled     uint32 // the first tick that has not settled
+	settled     uint32 // the oldest tick whose counts are not final yet
 	estimate    Estimate
 	failedAddrs addressSet // addresses of the clients in the estimate's streak of failures
 }
@@ -29,7 +30,7 @@ type Recorder struct {
 type bucket struct {
 	dialing, open, succeeded, failed, rejected atomic.Int64
 
-	limit atomic.Uint32 // a Limit; see Recorder.NoteLimit
+	limit atomic.Uint32 // the configured Limit at which a client gave up; see Recorder.NoteLimit
 
 	dialers, failedAddrs addressSet // addresses of the clients that have dialed, and of those that have failed
 }
@@ -39,7 +40,7 @@ func (b *bucket) fail(client Client) {
 	b.failed.Add(1)
 }
 
-// A Ticket identifies a session whose outcome is still open. The zero value means no session.
+// A Ticket identifies a new session that may still turn out to be a failure. The zero value means no session.
 type Ticket uint8
 
 // Start records that a client is connected to its backend. The client counts as a success unless [Recorder.End] reports
@@ -97,8 +98,8 @@ func (r *Recorder) Respond(client Client, status int) {
 // Refuse records that no backend was available for a client.
 func (r *Recorder) Refuse(client Client) { r.Respond(client, http.StatusBadGateway) }
 
-// EndStreak forgets the failures that have settled since the last success. That ends the verdict on this member
-// throughout the cluster.
+// EndStreak resets the count of consecutive failures, so that all balancers in the cluster treat the service as healthy
+// again.
 func (r *Recorder) EndStreak() {
 	if r == nil {
 		return
@@ -109,8 +110,9 @@ func (r *Recorder) EndStreak() {
 	r.failedAddrs.clear()
 }
 
-// Settle begins the next tick, and returns the estimate. Clients settle in the order of their starts, as soon as all
-// clients of their tick have an outcome. A streak stays below minStreak while it comes from too few addresses.
+// Settle starts the next tick, and returns the updated success and failure statistics. The clients of a tick are added
+// once all of them have an outcome, oldest tick first. The count of consecutive failures is capped below minStreak
+// while they come from too few addresses.
 func (r *Recorder) Settle(now time.Time) Estimate {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -124,8 +126,8 @@ func (r *Recorder) Settle(now time.Time) Estimate {
 	}
 	r.estimate.Attempts += uint16(r.attempts.Swap(0))
 
-	// If the latest clients have failed, report that without waiting for older open sessions to settle. Otherwise a
-	// busy member would look like a healthy control in the first seconds of a shared outage.
+	// If the latest clients have failed, report that without waiting for the outcome of older sessions. Otherwise a
+	// busy member would look healthy in the first seconds of a shared outage, and the other members would be blamed.
 	e := r.estimate
 	for age := uint32(1); age <= tick-r.settled; age++ {
 		b := &r.buckets[(tick-age)%numBuckets]
@@ -138,7 +140,7 @@ func (r *Recorder) Settle(now time.Time) Estimate {
 		}
 	}
 	if r.seen.isFull() && !r.failedAddrs.isFull() {
-		e.Streak = min(e.Streak, minStreak-1) // enough to stop rebalancing, but too short for a verdict at any member
+		e.Streak = min(e.Streak, minStreak-1) // enough to stop rebalancing, but too few to declare the member unhealthy
 	}
 	return e
 }

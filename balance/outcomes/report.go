@@ -21,14 +21,15 @@ const (
 	weightScale = 8
 )
 
-// A Report is what a member tells the others about outcomes. Its keys are short hashes.
+// A Report holds the success and failure statistics that a member sends to the others. Services and members are
+// identified by short hashes.
 type Report struct {
 	Estimates []Keyed[Estimate] // keyed by the name of the sender's service
 	Misses    []Keyed[Batch]    // redirected clients that never arrived, keyed by their target member
 	Blocked   []uint16          // the members whose client ports the sender cannot reach
 }
 
-// A Keyed is a record of a [Report].
+// A Keyed is one record of a [Report]: a value, and the hash of the service or member that it describes.
 type Keyed[T any] struct {
 	Key   uint32
 	Value T
@@ -52,7 +53,7 @@ func AppendReport(dst []byte, r Report, limit int, now time.Time) (_ []byte, est
 			0, uint64(e.Streak), 0, 0, ageOf(e.LastFailure, now), 0, 0, 0, uint64(e.Entered),
 			uint64(e.Limit),
 		}
-		if e.Limit == NoLimit { // a missing field is read as 0, and reports are short of room
+		if e.Limit == NoLimit { // save a byte by omitting the last field, which the reader then takes as 0
 			record = record[:len(record)-1]
 		}
 		dst, fits = appendRecord(dst, end, record...)

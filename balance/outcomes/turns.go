@@ -1,13 +1,13 @@
 package outcomes
 
-// A member that drops its clients stays empty, so balancing by load keeps sending it more. A verdict stops that, but
-// there is none if sessions fail late, or if the member still serves a few clients. For those cases, this file limits
-// the share of new clients that a member gets for its low load.
+// A member that drops its clients stays empty, so balancing by load keeps sending it more. Declaring it unhealthy stops
+// that, but does not happen if sessions fail late, or if the member still serves a few clients. For those cases, this
+// file limits the share of new clients that a member gets for its low load.
 
-// turns counts a member's recent clients. Older clients count less.
+// turns counts the new clients that a member has recently received, with exponential decay.
 type turns struct {
-	attempts, entered float64 // as the member reports them
-	growth            float64 // the increase in its open sessions
+	attempts, entered float64 // all new clients, and those that its own balancer served locally, as the member reports them
+	growth            float64 // the increase in the member's open sessions
 	sent, served      float64 // clients that this balancer has sent there, or served locally
 
 	last totals // the totals at the previous tick
@@ -25,7 +25,8 @@ func (m *Evidence) totals() totals { return totals{m.Attempts, m.Entered, m.Sent
 // isFilling reports whether the member keeps its new clients, as a healthy one does after a restart.
 func (t *turns) isFilling() bool { return t.growth > minKept*t.attempts }
 
-// countTurns adds the clients of the last tick to the counts in list. list[i] is the assessment of members[i].
+// countTurns updates each member's count of recent new clients with those of the last tick. list[i] is the assessment
+// of members[i].
 func countTurns(list []Assessment, members []Evidence) {
 	reportedDecay, placedDecay := 1.0, 1.0
 	for i := range members {
@@ -41,12 +42,12 @@ func countTurns(list []Assessment, members []Evidence) {
 		before := &members[i].Previous.turns
 		now, last := members[i].totals(), before.last
 		t := turns{last: now}
-		if last.attempts != 0 { // otherwise this may be the first report of a long-running member
+		if last.attempts != 0 { // skip a member's first report, whose totals may cover its whole uptime
 			t.attempts = reportedDecay*before.attempts + float64(max(int16(now.attempts-last.attempts), 0))
 			t.entered = reportedDecay*before.entered + float64(max(int16(now.entered-last.entered), 0))
 			t.growth = reportedDecay*before.growth + float64(now.conns) - float64(last.conns)
 		}
-		if last.sent+last.served != 0 { // likewise, since these counts outlast a restart of the member
+		if last.sent+last.served != 0 { // skip the first totals, which may include clients from before the member restarted
 			t.sent = placedDecay*before.sent + float64(now.sent-min(now.sent, last.sent))
 			t.served = placedDecay*before.served + float64(now.served-min(now.served, last.served))
 		}
