@@ -77,7 +77,7 @@ func (rc *requestContext) timeout() {
 	case !rc.isHalfClosed():
 		rc.x.refused(Late, nil, nil, nil)
 		rc.cancel(session.ByIdling)
-	case rc.Congested(): // The client is slow to read, and the send timeout bounds that wait.
+	case rc.Congested(): // The client is slow to read. Keep waiting, because the send timeout ends it if it has stalled.
 		rc.restartHalfCloseTimer()
 	default:
 		rc.cancel(session.ByClient)

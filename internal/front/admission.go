@@ -31,7 +31,8 @@ const (
 // An admission records the checks that a request has already passed. A request that had to wait goes through
 // [Worker.admit] again, and must not be charged to a rate limit or be authenticated twice.
 type admission struct {
-	// leftToOwner is an authentication server to skip, because the session's own member will ask it.
+	// leftToOwner is an authentication server that this member skips for a resume request, because the member that
+	// holds the session will ask it.
 	leftToOwner *ForwardAuth
 
 	charged     []string // charged lists the services whose handshake rate limit has already counted the request.
@@ -41,7 +42,7 @@ type admission struct {
 	decision       *Decision
 	tried          []string // tried lists the members to which relaying the request has failed.
 	resumeAttempts resumeState
-	madeRoom       bool  // The request has had its one chance to evict a disconnected session at the connection limit.
+	madeRoom       bool  // Set after the one attempt to free a slot at the connection limit by evicting a disconnected session.
 	mayHalfClose   bool  // A FIN in stateAwaitingLogin may be a half-close, after which the client still wants its response.
 	retries        uint8 // retries counts how often the HTTP handler has retried the request.
 	// backendAskedAt is when the handshake was first sent to a backend, relative to epoch, or 0 if it has not been
@@ -144,8 +145,8 @@ func (x *exchange) onLogin(route *Route) func(Login) {
 	}
 }
 
-// waker returns a function that serves the request in stateAwaitingLogin again, unless the connection has ended. The
-// function must run on the connection's loop.
+// waker returns a function that continues a request which waits for a login, unless its connection has ended meanwhile.
+// The function must run on the connection's event loop.
 func (x *exchange) waker() func() {
 	gen := x.gen
 	return func() {

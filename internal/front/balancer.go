@@ -39,12 +39,12 @@ type Query struct {
 type ClientKind uint8
 
 const (
-	ClientPlain     ClientKind = iota // A plain WebSocket client (P) gets a 302 to its handshake.
-	ClientDirective                   // A client that sends .kl=Y (L, X) gets a redirect message inside the WebSocket.
-	ClientInner                       // An extended handshake without .kl=Y (X) gets a 302 inside the WebSocket.
-	ClientEmulated                    // An emulated WebSocket (E) gets a 302 to its create request.
-	ClientHTTP                        // Other HTTP clients (S, H) get an ordinary redirect.
-	ClientEvents                      // An EventSource (S) is served or relayed instead of redirected.
+	ClientPlain     ClientKind = iota // A plain WebSocket client (class P) gets a 302 to its handshake.
+	ClientDirective                   // A client with the query .kl=Y (class L or X) gets a redirect message inside the WebSocket.
+	ClientInner                       // An extended handshake without .kl=Y (class X) gets a 302 inside the WebSocket.
+	ClientEmulated                    // An emulated WebSocket (class E) gets a 302 to its create request.
+	ClientHTTP                        // Other HTTP clients (classes S and H) get an ordinary redirect.
+	ClientEvents                      // An EventSource (class S) is served or relayed instead of redirected.
 )
 
 // An Action is how a [Balancer] gets a client to the chosen cluster member: by redirecting, serving or proxying it.
@@ -171,7 +171,7 @@ func (x *exchange) balancePlain(req *request, kind ClientKind, suffix []byte) ou
 	a := x.queryBalancer(req, kind, suffix)
 	then := x.w.res.redirect(nameInHTTP, a)
 	if a.Action == ActionRedirect && req.route.Subpaths != nil && !req.isGetOrHead() {
-		// After a 302, clients would change the method to GET.
+		// Use 307, because a 302 would make clients change the method to GET.
 		x.w.res.Status = http.StatusTemporaryRedirect
 	}
 	return then
@@ -255,8 +255,9 @@ const redirectHeader = "Kz-Redirect"
 type RedirectPreferences struct {
 	// Follows is set if the client follows redirects.
 	Follows bool
-	// IsOptional is set if the client also accepts a 101 in place of a redirect. It has to opt in, because scripts send
-	// "follow" only to read the Location. Scripts written for release 1.2.0 add "always", which clears IsOptional.
+	// IsOptional is set if the balancer may serve the client directly instead of redirecting it. Clients have to opt
+	// in, because some scripts send "Kz-Redirect: follow" only to read the Location header. The older token "always"
+	// clears IsOptional.
 	IsOptional bool
 	// IsMoving is set if the client is migrating from a connection that is still open, and will retry if this attempt
 	// fails.

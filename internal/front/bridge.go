@@ -21,7 +21,8 @@ type bridge struct {
 
 	clientFrames *wsproto.Cursor // clientFrames tracks the client's frames. It is nil if their boundaries are unknown.
 	liveness     *liveness       // liveness is nil unless ws.inactivity.timeout is set.
-	// inner tracks whether the backend is a gateway at which the client can resume. Plain HTTP uses it too.
+	// inner tracks whether the backend is another gateway that holds a resumable session for this client. It is also
+	// used for plain HTTP responses.
 	inner innerSession
 
 	sentToClient, sentToServer session.Output // The counters of WebSocket traffic in each direction.
@@ -301,8 +302,8 @@ func (b *bridge) checkLiveness() {
 	if b.frames.state != passOpen || b.client.Conn == nil || b.server.Conn == nil {
 		return
 	}
-	// Silence does not count while we are not reading from the client, or while a Ping cannot reach it. The send timeout
-	// bounds the latter.
+	// Count the client as silent only while we are reading from it and a Ping can reach it. If its output is backed up,
+	// the send timeout applies instead.
 	l.silent++
 	if l.sawInput || l.reading.Check(b.entry.Worker(), b.conn) || b.server.Conn.Congested() || b.conn.Congested() || b.frames.pingPending {
 		l.sawInput, l.silent = false, 0
@@ -325,7 +326,7 @@ func (b *bridge) throttle(h session.Handler, f session.Framing, k *session.Throt
 	if b.client.Conn == nil || b.entry.Tally.Carrier == session.Relays {
 		return h
 	}
-	t, ok := k.Restore(b.entry, b.conn, h, f).(*session.Throttle) // Check the type, because comparing transports can panic.
+	t, ok := k.Restore(b.entry, b.conn, h, f).(*session.Throttle) // Use a type assertion, because == on transports can panic.
 	if ok {
 		b.conn, b.client.Conn = t, bridgedClient{transport.Filter{Transport: t}, &b.frames}
 	}

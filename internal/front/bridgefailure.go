@@ -5,9 +5,10 @@ import (
 	"github.com/kzfast/kzfast/internal/session/websocket"
 )
 
-// Either peer of a proxied WebSocket may be another gateway. A gateway that has sent a Close frame treats a FIN as
-// confirmation that all its messages were delivered, unless a special Pong precedes the FIN. So we send that Pong
-// whenever messages may have been lost. Unlike a TCP reset, it cannot destroy data that the peer has yet to read.
+// Either peer of a proxied WebSocket may be another gateway. After sending a Close frame, a gateway takes a FIN as
+// confirmation that all its messages were delivered, unless a special Pong precedes the FIN. So we send that Pong as a
+// warning whenever messages may have been lost. A TCP reset would warn the peer too, but could destroy data that it has
+// yet to read.
 
 // forwardEnd is called when side has disconnected, and warns the opposite peer if its messages may have been lost. They
 // count as delivered only if side closed without error after receiving everything up to that peer's Close frame.

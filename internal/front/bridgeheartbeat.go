@@ -12,7 +12,7 @@ import (
 )
 
 const (
-	// maskedHeader is the size of the header of a client's short frame.
+	// maskedHeader is the size in bytes of a masked WebSocket frame header, for a payload of up to 125 bytes.
 	maskedHeader = 6
 	// deflateOverhead is an upper bound on the bytes that compression adds to a heartbeat.
 	deflateOverhead = 16
@@ -59,7 +59,7 @@ func (b *bridge) filterFrames(p []byte) {
 		case size > 0 && s.isHeartbeat(p[n:n+size]):
 			b.toServer(p[:n])
 			p, n = p[n+size:], 0
-			if len(s.Owed) == 0 && !b.conn.Congested() { // Otherwise data is already queued, which shows the client that we are alive.
+			if len(s.Owed) == 0 && !b.conn.Congested() { // Skip the echo if data is queued, since any data shows that we are alive.
 				b.sendText(s.Heartbeat)
 			}
 		default:
@@ -96,7 +96,7 @@ func (s *Signals) isHeartbeat(frame []byte) bool {
 	if frame[0]&deflatedBit == 0 {
 		return bytes.Equal(payload, s.Heartbeat)
 	}
-	// The buffer is large enough for ordinary messages too, which avoids allocating an error for each.
+	// Inflate into a buffer that also fits ordinary messages, because each overflow would allocate an error.
 	const room = 1 << 10
 	buffer := buffers.Get(room)
 	defer buffers.Put(buffer)
@@ -136,7 +136,7 @@ func RetireHeartbeats(ctx context.Context, workers []*Worker) (clients int, undo
 			break
 		}
 		clients = max(clients, left)
-		// After an error, the next count fails too and ends the loop.
+		// Ignore the error: it also makes the next iteration's count of clients fail, which ends the loop.
 		_, _ = session.SendBack(ctx, loops, max(clients/retireRounds, minRetireBatch), hasHeartbeat)
 	}
 	return clients, func() {

@@ -29,8 +29,9 @@ type encoding struct {
 	ended    bool            // The handler has called End, which takes effect after the backlog.
 }
 
-// negotiateCompression reads which encodings the client accepts. If a Range might refer to compressed bytes and no
-// retry is possible, it asks the handler for the whole body instead.
+// negotiateCompression reads which encodings the client accepts. A Range header may refer to a body that the gateway
+// has compressed, which the handler cannot know. In that case the handler is asked for the whole body, unless the
+// request can be retried without the range later.
 func (rc *requestContext) negotiateCompression(req *request) {
 	rc.offer = compression.Negotiate(req.Head.Headers(), rc.http10)
 	if !rc.offer.AmbiguousRange {
@@ -51,7 +52,7 @@ func (rc *requestContext) RejectsRange(status int, fields []http1.Field) bool {
 // retry is possible.
 func (rc *requestContext) RetryWithoutRange() {
 	x := rc.x
-	if !rc.mayRetry() { // This happens if a binary upgrade has removed the port.
+	if !rc.mayRetry() { // A retry is impossible, for example, if a binary upgrade has closed the listener.
 		rc.Cut()
 		return
 	}
@@ -221,7 +222,7 @@ func (rc *requestContext) flushEncoding() {
 	rc.releaseHead(compression.Beginning{})
 	if e := rc.encoding; e != nil && !e.ended {
 		rc.flushBacklog()
-		if rc.encoding == nil { // The body has ended, so the compressor's queue will not wake the handler.
+		if rc.encoding == nil { // The flush has ended the body, so wake the handler, which the compressor no longer will.
 			rc.wakeIn(0)
 		}
 	}

@@ -18,9 +18,9 @@ type admitter interface {
 	admit(req *request) (then outcome, ok bool)
 }
 
-// An upgrader is an HTTP connection whose handshake response is written by another protocol's handler. That handler
-// reports the response by calling served. Then it calls recycle if the transport has been taken over, and otherwise
-// end.
+// An upgrader is an HTTP connection as seen by a protocol handler that writes the handshake response itself. The
+// handler calls served to count and log the response. Then it calls recycle if it has taken over the transport, and
+// otherwise end to close the connection.
 type upgrader interface {
 	served(d *delivery, status, bytes int, begins bool)
 	recycle()

@@ -12,10 +12,11 @@ import (
 	"github.com/kzfast/kzfast/wsproto/wse"
 )
 
-// An EventSource is how pages read event streams (HTML standard, §9.2). Two things set it apart
-// from KAAZING's client:
+// EventSource is the browser API for reading server-sent events (HTML standard, §9.2). It differs from KAAZING's client
+// in two ways:
 //
-//   - It never reconnects after an error status. So a temporary refusal is sent as an empty stream, which makes it retry.
+//   - It never reconnects after an error status. So a temporary refusal is sent as an empty stream, which makes it
+//     retry.
 //   - Some browsers reconnect to the target of a redirect instead of the balancer. So it is never redirected.
 
 // HasLastEventID reports whether r carries a last event ID, with which a reconnecting client asks to continue a feed where
@@ -173,7 +174,7 @@ type eventConn interface {
 func (e *eventRequest) serve() outcome {
 	w, req := e.w, e.req
 	req.form, req.purpose = formEvents, forSession
-	if req.relayed { // Without keepalives, the relay would take a slow backend for a frozen member, and try another.
+	if req.relayed { // Send keepalives, or the relaying member would take a slow backend for a frozen member.
 		e.conn.notePending(req.Head)
 	}
 	req.Since = lastEventID(req.Head, req.header("Last-Event-ID"))
@@ -182,7 +183,7 @@ func (e *eventRequest) serve() outcome {
 		if e.stream != nil {
 			req.owners = w.ownersOf(e.stream)
 		}
-		if e.stream != nil || len(req.Since) == 0 { // Otherwise a new session starts at the client's last event ID.
+		if e.stream != nil || len(req.Since) == 0 { // If the stream is gone but the client has a last event ID, it gets a new session instead.
 			req.purpose = forEventReconnect
 		}
 	}

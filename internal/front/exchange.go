@@ -53,20 +53,20 @@ type exchange struct {
 	wait         *await            // wait tracks the request body in stateReadingBody.
 }
 
-// An exchangeState says what an exchange is waiting for. A waiting request stays at the front of exchange.in, and is
-// parsed again when the wait is over.
+// An exchangeState says what an HTTP connection is waiting for. A waiting request stays at the front of the input
+// buffer, and is parsed again when the wait is over.
 type exchangeState uint8
 
-// Each state is described by what the connection waits for.
+// The states of an HTTP connection.
 const (
-	stateReady           exchangeState = iota // The next request, or the current request's handler.
-	stateNew                                  // The first request.
-	stateReadingBody                          // The rest of a request body that is being buffered.
-	stateAwaitingLogin                        // A login server, or the close of an old MCP stream.
-	stateAwaitingBackend                      // The backend's response to a handshake.
-	stateDelayed                              // A timer, during a binary upgrade or under a rate limit.
-	stateBlocked                              // The client's reading of the responses sent so far.
-	stateDone                                 // The end of the connection.
+	stateReady           exchangeState = iota // Waiting for the next request, or for the current request's handler.
+	stateNew                                  // Waiting for the first request.
+	stateReadingBody                          // Waiting for the rest of a request body that is being buffered.
+	stateAwaitingLogin                        // Waiting for a login server, or for an old MCP stream to close.
+	stateAwaitingBackend                      // Waiting for the backend's response to a handshake.
+	stateDelayed                              // Waiting for a timer, during a binary upgrade or under a rate limit.
+	stateBlocked                              // Waiting for the client to read the responses sent so far.
+	stateDone                                 // Waiting for the connection to close.
 )
 
 // setState changes the state and updates the worker's count of new connections. Use it for any change that may leave
@@ -132,8 +132,8 @@ func (x *exchange) recycle() {
 
 func (x *exchange) reset() { *x = exchange{gen: x.gen + 1} }
 
-// release counts and logs a response of which n bytes have been sent, and recycles x, because a session has taken over
-// the connection to send the rest.
+// release is called when a session has taken over the connection to send the rest of a response. It counts and logs the
+// n bytes sent so far, and returns x to the pool.
 func (x *exchange) release(req *request, n int, beginsSession bool) {
 	x.served(req.delivery, x.w.res.Status, n, beginsSession)
 	x.recycle()

@@ -14,13 +14,13 @@ import (
 // A ForwardAuth configures an external server that authorizes each request of a route, like nginx's auth_request. It
 // is immutable.
 type ForwardAuth struct {
-	// ID is the same for all equivalent configurations, also across reloads. A request that meets several of them causes
-	// only one subrequest.
+	// ID identifies the server's configuration, and is equal for equivalent ones, also across reloads. A request that
+	// has to pass several routes with the same ID asks the server only once.
 	ID       string
 	Target   []byte        // Target is the path and query of the subrequest.
 	Headers  []string      // Headers are copied from a 2xx response to the backend's request, replacing the client's.
 	Users    []string      // Users lists the response headers that may name the user. The first one present wins.
-	Identity []string      // Identity is Headers plus Users. The client's own values are not sent to the server.
+	Identity []string      // Identity is Headers plus Users. A client's own values for these headers are not sent to the server.
 	Timeout  time.Duration // Timeout is the longest wait for the server's response.
 	// Send sends a request to the authentication server, and returns the handler that proxies it, or nil on immediate
 	// failure.
@@ -122,7 +122,8 @@ func (a *admission) applySubrequests(w *Worker, req *request, fields []http1.Fie
 	}
 	for s := a.subrequests; s != nil; s = s.next {
 		for _, name := range s.auth.Headers {
-			// After a relay, the next member asks the server again, and needs the client's own credentials for that.
+			// If the request is relayed, the other member asks the authentication server again, so leave the client's
+			// credentials in place.
 			isNeededByMember := mayBeRelayed && headers.IsCredential(name)
 			if s.admits() && !s.isSession && !isNeededByMember {
 				fields = headers.Replace(fields, name, s.fields)

@@ -21,7 +21,8 @@ func (x *exchange) serveHTTP(req *request) outcome {
 		}
 	}
 	if req.route.Balanced && req.Head.IsUpgrade() {
-		// Only upgrades are reported to the balancers. A report holds few arrivals, and plain requests would displace redirected clients.
+		// Report only upgrades to the balancers, as proof that redirected clients arrive. A report has room for few
+		// clients, and plain requests would crowd them out.
 		x.w.reportArrival(x.t, req.Head)
 	}
 	req.form, req.purpose = formHandler, forResponse
@@ -59,7 +60,7 @@ func (x *exchange) serveHTTP(req *request) outcome {
 func (x *exchange) startHandler(req *request) outcome {
 	rc := x.newRequestContext(req)
 	rc.terms.Read(req.Head, req.resume.Intent, req.Principal, req.route.Resumption)
-	if len(req.grants) > 0 { // The headers are edited only now, because v.terms needs the credentials as the client has sent them.
+	if len(req.grants) > 0 { // Edit the headers only now, because rc.terms has to read the client's original credentials.
 		req.Fields = x.applyOwners(req, req.Head.Headers())
 		req.Head.SetHeaders(req.Fields)
 	}

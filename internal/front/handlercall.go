@@ -35,8 +35,8 @@ func (rc *requestContext) deferEnd(end callState) bool {
 	return rc.call != callNone
 }
 
-// endCall completes or aborts the response if the handler has asked for that since beginCall. It may free v, so call it
-// last.
+// endCall completes or aborts the response if the handler has asked for that since beginCall. It may free rc, so call
+// it last.
 func (rc *requestContext) endCall() {
 	end := rc.call
 	rc.call, rc.w.callingConn = callNone, nil

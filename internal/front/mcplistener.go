@@ -38,7 +38,7 @@ func (w *Worker) mcpListeners() mcpListeners {
 func (l mcpListeners) displace(m resume.MCPSession, state *resumeState, wake func()) (mustWait bool) {
 	state.displacedListener = true
 	loop := l.loop
-	mayHaveEnded := state.failed // A failed attempt to resume may have closed the stream. See [resume.Stream.Refused].
+	mayHaveEnded := state.failed // A failed attempt to resume may have just closed the old stream, so wait for that too.
 	onAsked := func(hasEnded bool) {
 		if hasEnded || mayHaveEnded {
 			loop.Post(func() { loop.After(listenerCloseTime, wake) })

@@ -14,8 +14,8 @@ import (
 // A backend may normalize a URL differently than the gateway does, and take /ADMIN for /admin. The other routes that a
 // URL could match in this way are its owners. The request has to pass their rules too, or it could bypass them.
 
-// ownRules are checked only at the route that serves a request, and not at the other routes that its URL could match.
-// The connection limit is among them because one check covers all these routes.
+// ownRules are the access checks that run only at the route that serves a request, and not at the other routes that its
+// URL could match. The connection limit is included because its one check covers all these routes.
 const ownRules = ruleSet(1<<ruleCertificate | 1<<rulePath | 1<<ruleAvailable | 1<<ruleOwners | 1<<ruleProtocol | 1<<ruleDrain | 1<<ruleMemory | 1<<ruleConnections)
 
 // checkOwners checks the request against each other route that its URL could match, with all rules except ownRules. The

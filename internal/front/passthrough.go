@@ -52,7 +52,7 @@ func (f *passthrough) forward(t session.Transport, p []byte) {
 	case passClosing:
 		n := f.cursor.SkipFrame(p)
 		t.Write(p[:n])
-		f.clock.Paused() // The client cannot reply before it has the Close frame.
+		f.clock.Paused() // Do not time the client yet, because it cannot reply before it has the Close frame.
 		f.sendClose(t)
 		if n < len(p) {
 			f.forward(t, p[n:])
@@ -104,8 +104,8 @@ func (f *passthrough) snapshot() []byte {
 	return append(append(f.cursor.Append(nil), byte(f.state)), f.closeFrame...)
 }
 
-// restore sets the frame position and the closing state from a snapshot. If that is empty, as from release 1.1.0, bytes
-// are forwarded without tracking frames.
+// restore sets the frame position and the closing state from a snapshot. If the snapshot is empty, bytes are forwarded
+// without tracking frames.
 func (f *passthrough) restore(snapshot []byte) {
 	if rest, ok := f.cursor.Restore(snapshot); ok && len(rest) > 0 && passState(rest[0]) <= passCloseSent {
 		f.state, f.closeFrame = passState(rest[0]), rest[1:]

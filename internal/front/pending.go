@@ -79,8 +79,8 @@ func (x *exchange) takePending() *pendingHandshake {
 	return h
 }
 
-// isStraightFromRelay reports whether the request comes directly from another cluster member. An HTTP proxy in between
-// would have replaced the member's "Connection: close".
+// isStraightFromRelay reports whether the request comes directly from another cluster member, with no HTTP proxy in
+// between. Members send "Connection: close", which a proxy would have replaced.
 func isStraightFromRelay(head *http1.Request) bool {
 	return IsRelayed(head) && head.Minor > 0 && head.HasToken("Connection", "close")
 }

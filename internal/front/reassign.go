@@ -11,7 +11,7 @@ func (w *Worker) Reconfigure(o *Options) {
 	w.options, w.name, w.ResponseTimeout = o, []byte(o.Server), o.HeadTimeout
 	w.Emulation.DetachTimeout, w.Emulation.Logger = o.DetachTimeout, o.Logger
 	w.extended.dropPhases()
-	// Pooled requests and scratch memory would keep the old configuration from being garbage collected.
+	// Clear the pools and the scratch memory, which would keep the old configuration from being garbage collected.
 	w.requestContexts.Clear()
 	w.authRequest = subrequestScratch{}
 	w.request, w.stream, w.res.delivery, w.upgrade = request{}, streamScratch{}, delivery{}, session.Upgrade{}
@@ -48,7 +48,7 @@ func (rc *requestContext) Reassign(r *session.Route, holder session.ClaimHolder)
 	if !rc.IsUpgraded() {
 		return
 	}
-	// A throttle that is added in mid-stream cannot find the message boundaries.
+	// Pass Unframed, because a rate limiter that is added in mid-stream cannot find the message boundaries.
 	rc.throttle(upgradedClient{rc.x}, session.Unframed, nil)
 	rc.watchSilence()
 	if claim := rc.claim(); claim != nil && holder != nil {

@@ -36,7 +36,8 @@ type relay struct {
 	refusalCookieLen int32           // The first refusalCookieLen bytes of cookie are added to an error response too.
 	sent             []byte          // sent is the client's input so far: its request and any early data.
 	headLen          int             // headLen is the length of the request head at the front of sent.
-	// source has the response settings of an HTTP stream. It is nil for a WebSocket, and once the relay is open.
+	// source holds the response settings for a client that has requested an HTTP stream. It is nil for a WebSocket, and
+	// once the member has responded.
 	source        *delivery
 	isResume      bool // The client is resuming a session that only the chosen cluster member holds, so no other can be tried.
 	isTimed       bool // The member has to respond within memberResponseTimeout.
@@ -44,7 +45,8 @@ type relay struct {
 	open          bool // The member's response has been forwarded to the client.
 	discardsInput bool // The client's input is dropped, because it was refused or only reads a stream.
 	bridge             // The embedded bridge copies the bytes once the relay is open.
-	// route is needed for the 503 if no member accepts the client. It is nil once a member has responded.
+	// route supplies the settings for the 503 response if no member accepts the client. It is nil once a member has
+	// responded.
 	route *Route
 	// expiry is when the login expires. It is set only for a backend connection restored from a snapshot.
 	expiry accessDeadline
@@ -192,7 +194,8 @@ func (w *Worker) VerifyRelays(member string) {
 		if y.open {
 			y.serverEnd.t.Verify()
 		} else {
-			// The balancer now prefers any other member. If there is none, this one may have been only slow.
+			// Allow a retry at the same member, which may only be slow. The balancer picks it only if there is no
+			// other.
 			y.tried = slices.DeleteFunc(y.tried, func(m string) bool { return m == member })
 			y.serverEnd.t.Abort()
 		}

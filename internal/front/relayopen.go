@@ -41,7 +41,7 @@ func (y *relay) start(c relayedConn, req *request, a *Decision) outcome {
 		y.refusalCookieLen = int32(len(y.cookie))
 	}
 	y.charged, y.requestID, y.route = slices.Clone(admission.charged), req.ID, route
-	if mover := session.MoveToken(r); mover != "" { // Greetings and heartbeats are left to the other member.
+	if mover := session.MoveToken(r); mover != "" { // Handle only requests to move here. The other member sends greetings and heartbeats.
 		y.frames.signals = &Signals{Mover: mover}
 	}
 	y.tried, y.sent, y.headLen = append(slices.Clip(admission.tried), a.Member), bytes.Clone(req.raw), req.headLen
@@ -55,7 +55,7 @@ func (y *relay) start(c relayedConn, req *request, a *Decision) outcome {
 	w.Out = append(appendRelayed(w.Out[:0], r, a), a.Lines...)
 	w.Out = append(append(append(w.Out, RelayedClient+": "...), a.Client...), "\r\n"...)
 	host, secure := req.target.RawPublicHost(route)
-	if y.isResume { // Only a login server sees a request that resumes a session, and it needs the normalized host.
+	if y.isResume { // Send the normalized host, which a login server needs. No backend sees a resume request.
 		host, _ = req.target.Public(route)
 	}
 	w.Out = headers.InRelay.AppendLines(w.Out, &headers.Client{Addr: y.remote.Addr(), Host: host, Secure: secure})

@@ -28,7 +28,7 @@ type request struct {
 	target *target
 	owners []*Route // owners are the other routes that the URL could match, whose rules apply too. See owners.go.
 
-	// The admission rules use these fields.
+	// The following fields are inputs and results of the access checks.
 	form      form
 	purpose   purpose
 	port      *Port       // port is the listener that accepted the client. It is nil whenever target is nil.
@@ -232,7 +232,7 @@ func TargetOf(c session.Session) (session.Target, resolve.Kind) {
 	return target, kind
 }
 
-// TakeTarget returns the request's encoded host and path, and drops v's own copy. A resumable stream stores them,
+// TakeTarget returns the request's encoded host and path, and drops rc's own copy. A resumable stream stores them,
 // because it outlives the request.
 func (rc *requestContext) TakeTarget() session.Target {
 	t := session.Target(rc.target)
@@ -271,8 +271,8 @@ func receivedRequestID(r *http1.Request, name string) string {
 	return string(id)
 }
 
-// newRequestID returns 128 random bits in hexadecimal. The runtime has a ChaCha8 generator for each thread, seeded by the
-// operating system, so loops share nothing, and members and restarts need no coordination.
+// newRequestID returns 128 random bits in hexadecimal. Go's runtime has a randomly seeded generator for each thread, so
+// IDs are unique without any coordination between event loops, members or restarts.
 func newRequestID() string {
 	var text [32]byte
 	random := [...]uint64{rand.Uint64(), rand.Uint64()}

@@ -190,7 +190,7 @@ func (rc *requestContext) drained() {
 }
 
 // endUpgrade closes the backend's side of an upgraded connection whose client is gone. It detaches the backend's event
-// handler first, because v is freed before that connection has closed.
+// handler first, because rc is freed before that connection has closed.
 func (rc *requestContext) endUpgrade(err error) {
 	if server, ok := rc.server.Conn.(session.Transport); ok {
 		server.SetHandler(session.Ignore{})

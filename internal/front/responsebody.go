@@ -157,8 +157,8 @@ func (rc *requestContext) wrote(n int) {
 		}
 	}
 	if rc.inner != noInnerSession {
-		// The backend is a gateway with a bounded replay buffer. A slow client may lag by more than that, so stop counting on
-		// it to resume.
+		// The backend is a gateway that can replay only a limited amount of data. A slow client may fall further behind
+		// than that, so no longer assume that it can resume.
 		isRateLimited := rc.pacer != nil && rc.pacer.tokens <= 0
 		if rc.x.t.Congested() || isRateLimited {
 			rc.inner = noInnerSession

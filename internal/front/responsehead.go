@@ -85,8 +85,8 @@ func connectionLine(rc *requestContext, isUnframed bool) string {
 	switch {
 	case rc.close && rc.framing == framedByChunks && rc.route != nil && rc.route.Resumption != nil,
 		rc.close && !isUnframed && rc.inner == innerConfirmed:
-		// After "Connection: close", Node's fetch mistakes a truncated chunked body for a complete one, and would not resume
-		// it.
+		// Avoid "Connection: close" here. With it, Node's fetch mistakes a truncated chunked body for a complete one,
+		// and would not resume the stream.
 		return "Keep-Alive: timeout=0\r\n"
 	case rc.close:
 		return "Connection: close\r\n"

@@ -60,7 +60,7 @@ func (req *request) allowLastEventID() {
 var allowsLastEventID = http1.Field{Name: []byte("Access-Control-Allow-Headers"), Value: []byte("last-event-id")}
 
 // respondResumable turns the response into a [resume.Stream] if it qualifies, and reports whether it did. The stream
-// can then outlive v.
+// can then outlive the request and its connection.
 func (rc *requestContext) respondResumable(status int, reason []byte, fields []http1.Field) bool {
 	if rc.terms.FollowsRedirect {
 		resume.HideRedirect(status, fields)

@@ -87,7 +87,7 @@ func (r *resumeAttempt) relay() (outcome, resume.Result) {
 		return answered, resume.OwnerGone
 	}
 	if len(req.admission.tried) > 0 || id.Owner == w.resumable.Registry().Owner {
-		// The session's member has responded with 410, or is this member.
+		// The session does not exist: the member that should hold it has responded with 410, or is this member.
 		return answered, resume.Unknown
 	}
 	a := &Decision{Method: string(req.Method), Authority: string(req.target.Authority), Path: string(req.target.RawPath)}
@@ -118,7 +118,8 @@ func (r *resumeAttempt) serveRelayed() outcome {
 	w, req, head := r.w, r.req, r.req.Head
 	req.close, req.private = true, true
 	if list, ok := head.Header(DisplaceHeader); ok && head.Count(relayedResumeHeader) == 0 {
-		// In a relayed request the header comes from a client, and is ignored.
+		// Only a member's own request may close streams. In a relayed request, DisplaceHeader would come from the
+		// client.
 		return w.mcpListeners().serveDisplace(list, &w.res)
 	}
 	req.upgrade = head.IsUpgrade()

@@ -235,7 +235,7 @@ func (r *resumeAttempt) fail(why resume.Result) (then outcome, ok bool) {
 		req.allowAnyOrigin()
 		return w.res.unavailable(), true
 	case req.resume.ForCall && string(req.Method) == http.MethodGet:
-		// In MCP, 405 means "no stream here", after which clients give up quietly.
+		// Respond with 405, which tells an MCP client that there is no stream, so that it gives up without an error.
 		req.allowAnyOrigin()
 		then = w.res.fail(http.StatusMethodNotAllowed, "")
 		w.res.Add([]byte("Allow"), []byte(http.MethodPost))
@@ -276,7 +276,7 @@ func (r *resumeAttempt) chargeInvalidAck() bool {
 // status of a failed handshake.
 func (r *resumeAttempt) sendSessionLost() outcome {
 	w, req := r.w, r.req
-	// Browsers fail a handshake that selects none of their subprotocols.
+	// Select the first subprotocol, because browsers fail a handshake that selects none of those offered.
 	first, _, _ := bytes.Cut(headers.Offered(req.Head), []byte{','})
 	a := r.handshakeResponse("")
 	if a.Protocol == "" {
@@ -297,7 +297,7 @@ func (r *resumeAttempt) servePreflight() outcome {
 	if asked, ok := req.Head.Header("Access-Control-Request-Headers"); ok {
 		w.res.Add([]byte("Access-Control-Allow-Headers"), asked)
 	}
-	// Acknowledgements use the same URL, so caching saves their preflights.
+	// Let the browser cache the preflight, because the stream's acknowledgements go to the same URL.
 	w.res.Add([]byte("Access-Control-Max-Age"), []byte("600"))
 	w.res.Status = http.StatusNoContent
 	return answered

@@ -78,7 +78,8 @@ type Route struct {
 	Redirects bool
 	Events    bool                  // Events is set if clients reach Service by server-sent events.
 	Handshake session.HandshakeFunc // Handshake forwards a client's handshake to the backend. It is nil if the service cannot do that.
-	// Forwards (kz:connect.request) sends every handshake to Handshake, including those for paths below the route's.
+	// Forwards is set if every WebSocket handshake is forwarded to the backend (kz:connect.request), including those
+	// for paths below the route's.
 	Forwards      bool
 	Sticky        Stickiness
 	SecureURL     string        // SecureURL is the https URL of the same service, or empty if it has none.
@@ -93,7 +94,8 @@ type Route struct {
 	Ownership                   *resolve.Ownership
 	// RefusalStatus is the error status of an HTTP handler that rejects every request. It is 0 for other routes.
 	RefusalStatus int
-	// SessionTimeout is the maximum lifetime of a login, or 0 for no limit. Service applies it to its sessions.
+	// SessionTimeout is the maximum lifetime of a login, or 0 for no limit. The route's service enforces it on its own
+	// sessions.
 	SessionTimeout time.Duration
 	Origins        *origin.Policy // Origins says which web origins may use the route. It is never nil.
 	Hosts          headers.Hosts  // Hosts are the names that the route accepts as a forwarded host.

@@ -60,8 +60,8 @@ func init() {
 	set(ruleForwardAuth, checkForwardAuth, newClients|forEventReconnect|forResume)
 	set(ruleLogin, checkLogin, newClients|forEventReconnect|forResume)
 	set(ruleProtocol, checkProtocol, forSession|forBalancer|forTunnel|forResume)
-	// Balancers keep redirecting while their member is draining or full, and reverse tunnels are accepted because existing
-	// clients depend on them. A drain also serves plain requests, because a load balancer in front may still send some.
+	// The drain check applies only to new sessions. Balancers keep redirecting while their member is draining or full,
+	// existing clients depend on reverse tunnels, and a load balancer in front may still send plain requests.
 	set(ruleDrain, checkDrain, forSession)
 	set(ruleMemory, checkMemory, forSession|forResponse)
 	set(ruleConnections, checkConnections, newClients)
@@ -192,7 +192,8 @@ func checkOrigin(w *Worker, req *request) verdict {
 	if d.Verdict == origin.Refuse && req.isOwnPage(d.IsListed()) {
 		d.Verdict = origin.Allow
 		if req.form == formHandler && !d.IsListed() {
-			// No reload can disallow the service's own origin, so it need not be stored.
+			// Do not store the origin for rechecking after a reload, because no reload can disallow the service's own
+			// origin.
 			d.Page = nil
 		}
 	}
@@ -205,7 +206,8 @@ func checkOrigin(w *Worker, req *request) verdict {
 		return req.refuse(Refusal{Reason: OriginRefused, Origin: d.Page}) // The origin may have come from X-Origin.
 	case d.Verdict != origin.Preflight:
 	case !route.IsHTTPProxy || route.NeedsLogin() || len(req.cors) == 0:
-		// Otherwise the preflight goes to the backend, and [origin.Narrow] restricts its response.
+		// The gateway responds to the preflight itself. In the other cases it goes to the backend, and [origin.Narrow]
+		// restricts the response.
 		return preflight
 	}
 	return admitted

@@ -92,7 +92,8 @@ func SnapshotAdmission(h session.Handler) (k KeptAdmission) {
 	case *exchange:
 		k.Charged, k.RequestID = slices.Clone(h.admission.charged), h.requestID
 		if h.admission.backendAskedAt != 0 {
-			// Start from now, because the wall clock may have been set since epoch.
+			// Compute the time relative to now, because the wall clock may have been adjusted since the process
+			// started.
 			k.Asked = time.Now().Add(h.admission.backendAskedAt - time.Since(epoch))
 		}
 	case *relayEnd:

@@ -27,7 +27,7 @@ type RequestContextSnapshot struct {
 	Retries uint8
 
 	HTTP10, HalfClosed, Paused, Duplex, Unframed bool
-	Chunked, CountsBytes                         bool // These two are for resumable streams, since snapshot version 3.
+	Chunked, CountsBytes                         bool // Set if the gateway chunks the body, and if the client resumes by byte offset.
 	EventSource, Relayed, Varies                 bool // Set if the client is an EventSource, came through another member, or gets "Vary: Origin".
 
 	Life      time.Duration // Life is the time until the login expires, or 0 if it never does.
@@ -124,7 +124,7 @@ func (k *RequestContextSnapshot) restoreSession(w *Worker, about *session.Snapsh
 	case handler == nil:
 		r.Lost.Add(1)
 		rc.Close(wsproto.CodeServiceRestart, "")
-	case rc.status != 0: // The handler may have been waiting for a rate limit timer of the old process.
+	case rc.status != 0: // Wake the handler, which may have been waiting for a rate limit timer of the old process.
 		rc.wakeIn(0)
 	}
 }

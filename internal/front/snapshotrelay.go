@@ -31,7 +31,7 @@ type RelaySnapshot struct {
 	NearEOF, FarEOF bool   // Whether the client and the server, respectively, have half-closed.
 	BackEnd         string // BackEnd is the backend's URI for a proxied upgrade, and empty for a relay to a member.
 	HashKey         uint64 // HashKey is the hash by which the backend was chosen, or 0 if it is unknown.
-	Pin             uint64 // Pin and RelayedTo are the fields of [session.Placement] with the same names.
+	Pin             uint64 // Pin ties the client's sticky session to the backend, or is 0. See [session.Placement].
 	RelayedTo       netip.AddrPort
 	Throttle        *session.ThrottleSnapshot
 	Signals         *Signals

@@ -36,8 +36,9 @@ func (s *Subprotocols) offer(offered []byte) (protocols []string, ok bool) {
 }
 
 // candidates returns the service's most preferred subprotocol among those offered. If there is none, it returns the
-// names that may be passed on: all if wantsAll is set, and otherwise the first. An empty result is left to the client
-// to judge (RFC 6455 §4.1). The list is read only once, because it may have 30,000 items.
+// offered names that may be passed to the backend: all if wantsAll is set, and otherwise the first. An empty result
+// need not be a refusal, since the client decides whether to go on without a subprotocol (RFC 6455 §4.1). The offer is
+// scanned only once, because a hostile client can list 30,000 names.
 func (s *Subprotocols) candidates(offered []byte, wantsAll bool) (protocols []string, ok bool) {
 	offered, _, _ = headers.CutToken(offered, s.TokenMarker)
 	own, passes := s.Own, s.Pass // own shrinks to the names that are preferred to the best match so far.

@@ -212,7 +212,7 @@ func (h *wseHandler) downstream(c wseConn, req *request) outcome {
 }
 
 // redirectToTLS redirects a client behind a buffering proxy to the service's TLS address, where the proxy cannot buffer
-// the stream. The request's sequence number stays consumed.
+// the stream. The redirected request still uses up its sequence number in the session.
 func (h *wseHandler) redirectToTLS(req *request) outcome {
 	w := h.w
 	w.url = append(w.url[:0], req.route.SecureURL...)
@@ -256,7 +256,8 @@ func (h *wseHandler) longPoll(c wseConn, s *emulation.WebSocket, req *request) o
 type longPoll struct {
 	emulation.Poll
 	delivery
-	// x has a concrete type, because an interface would put each idle client's poll into a larger size class.
+	// x is the client's connection. It has a concrete type, because an interface would increase the memory of each idle
+	// client.
 	x *exchange
 }
 

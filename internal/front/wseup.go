@@ -145,7 +145,7 @@ func (u *upload) end() {
 // data handles p, further bytes from the client. After the end of the body it responds, and has the connection serve
 // any pipelined requests.
 func (u *upload) data(p []byte) {
-	c := u.conn // receive may free u.
+	c := u.conn // Save the connection now, because receive may free u.
 	in := c.buffered()
 	if !in.isEmpty() {
 		p = buffers.Append(in.buf, p).B

@@ -79,8 +79,9 @@ func (s *Stream) translateError(r *http1.Response) bool {
 	return true
 }
 
-// errorMessage returns the grpc-message for an HTTP error. gRPC clients drop the port from :authority when they are told which
-// name to expect in the certificate, and UNIMPLEMENTED alone would send their users looking for a missing method.
+// errorMessage returns the grpc-message for an HTTP error. For a 404 it adds a hint if :authority has no port, because
+// gRPC clients drop the port when the TLS server name is overridden, and then match no route. Without the hint, users
+// would look for a missing method.
 func (s *Stream) errorMessage(status int) string {
 	message := fmt.Sprintf("gateway: %d %s", status, http.StatusText(status))
 	if status == http.StatusNotFound && s.lacksPort && s.LocalAddr().Port() != 80 && s.LocalAddr().Port() != 443 {

@@ -12,10 +12,10 @@ import (
 // and the upload is discarded meanwhile, as in the lingering close of HTTP/1.1.
 const (
 	lingerTime   = time.Second
-	lingerWindow = 4 << 20 // bytes, for clients that read the response only after their upload
+	lingerWindow = 4 << 20 // extra receive window in bytes, so that a client can finish its upload and read the response
 )
 
-// A lingering stream has ended for its handler, while its client may still be sending.
+// A lingering stream has sent its whole response, and discards the rest of the client's upload until it is reset.
 type lingering struct {
 	id      uint32
 	resetAt time.Time

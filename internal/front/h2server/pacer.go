@@ -18,7 +18,8 @@ const (
 	// minAbandonInterval caps the total rate at 500 abandoned requests per second, since some responses cost a client
 	// nothing to obtain.
 	minAbandonInterval = 2 * time.Millisecond
-	// oldestInterval is how often a token goes to the oldest waiting request. This is half of the base refill rate.
+	// oldestInterval is how often a token goes to the oldest waiting request instead of the newest, so that the oldest
+	// cannot starve. They get half of the base refill rate.
 	oldestInterval = 2 * abandonInterval
 )
 
@@ -77,7 +78,7 @@ func (c *Conn) deferRequest(s *Stream, head []byte) {
 		c.reportedAt = c.w.loop.Now().Unix()
 		report(c.t)
 	}
-	c.startDeferred(c.w.loop.RunTime()) // a short deadline would pass before the next tick
+	c.startDeferred(c.w.loop.RunTime()) // try now, because a request with a short deadline would expire before the next tick
 }
 
 // startDeferred starts the handlers of waiting requests while tokens are available.

@@ -68,7 +68,7 @@ func (c *Conn) onHeaderBlock(h http2.Header, block []byte) error {
 		return http2.Error{Code: http2.ProtocolError, Text: "a request whose stream ID is not above the earlier ones"}
 	case h.Stream <= c.last && c.discard(h):
 		return nil
-	case h.Stream <= c.lastReset: // trailers that crossed our reset
+	case h.Stream <= c.lastReset: // trailers that the client sent before it saw our RST_STREAM
 		return c.strained(1)
 	case h.Stream <= c.last:
 		return c.refuse(h.Stream, http2.StreamClosed)
@@ -237,7 +237,8 @@ func (s *Stream) receiveTrailers(h http2.Header, r *http2.Request) error {
 	return nil
 }
 
-// smallData is the length below which copying the payload of a DATA frame is cheaper than a call of the handler.
+// smallData is the payload size below which DATA frames are batched, because copying one is cheaper than calling the
+// handler.
 const smallData = 1 << 10
 
 // deliver passes part of the request body to the handler, or buffers a copy while the handler is paused. cost is the

@@ -20,7 +20,7 @@ func (s *Stream) writeResponse(p []byte) {
 			p = s.partialHead
 		}
 		r := &s.c.w.response
-		n, err := r.ParseLoose(p) // as lenient as HTTP/1.1 clients, which get the same head verbatim
+		n, err := r.ParseLoose(p) // parse leniently, since HTTP/1.1 clients would get this head unchecked
 		switch {
 		case err != nil:
 			s.reset(http2.InternalError)

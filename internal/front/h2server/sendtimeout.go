@@ -12,7 +12,7 @@ import (
 // stays closed because its last frames are still in a network buffer. A PING distinguishes the second case from a
 // stopped reader, since its acknowledgment proves that all earlier frames have arrived.
 
-// A sendProbe is the ping that a stream has sent to find out whether its frames have arrived.
+// A sendProbe is the PING that a stream has sent to find out whether its frames have reached the client.
 type sendProbe struct {
 	ping    uint32 // sequence number of the PING; 0 before it is sent
 	wasLate bool   // the acknowledgment was late, so the frames may have only just arrived

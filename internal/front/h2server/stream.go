@@ -88,7 +88,8 @@ var (
 )
 
 const (
-	// These equal the engine's defaults, so that a handler meets the same limits over HTTP/1.1 and HTTP/2.
+	// These default queue limits equal those of a TCP connection in package engine, so that HTTP/1.1 and HTTP/2 behave
+	// alike.
 	defaultHighWater = 64 << 10
 	defaultLimit     = 16 << 20
 )
@@ -195,7 +196,8 @@ func (s *Stream) SetTimeout(d time.Duration) {
 	}
 }
 
-// Backlog implements [session.Transport]. The mark is the connection's, since delivery is not known per stream.
+// Backlog implements [session.Transport]. The progress mark is that of the whole connection, since delivery is not
+// known per stream.
 func (s *Stream) Backlog() (mark int64, isBehind bool) {
 	mark, isBehind = s.c.t.Backlog()
 	return mark, isBehind || s.Pending() > 0

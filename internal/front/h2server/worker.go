@@ -30,16 +30,17 @@ type Options struct {
 	OnError func(client session.Transport, err error)
 }
 
-// A Worker serves the connections of one loop, to which it belongs.
+// A Worker serves the HTTP/2 connections of one event loop. It must be used only on that loop, unless a method says
+// otherwise.
 type Worker struct {
 	loop          session.Loop
 	reuse         *reuse.Guard
 	activeConns   map[*Conn]struct{} // connections that have not been sent GOAWAY
 	drainingConns map[*Conn]struct{} // connections that have been sent GOAWAY
-	isLeavePosted bool               // Leave has posted its continuation to the loop
+	isLeavePosted bool               // Leave has scheduled its next batch of GOAWAY frames
 	count         atomic.Int32       // number of open connections
-	unfinished    atomic.Int32       // see Unfinished
-	silent        atomic.Int32       // see Silent
+	unfinished    atomic.Int32       // streams whose response is complete but still queued
+	silent        atomic.Int32       // connections that have not sent a request yet
 
 	scratch
 }
@@ -50,7 +51,7 @@ type scratch struct {
 	response    http1.Response
 	text        []byte
 	currentConn *Conn  // the connection whose event is being handled
-	frames      []byte // frames that busy has batched during this event
+	frames      []byte // frames that currentConn has batched during this event
 	singleFrame []byte // buffer for a frame written outside of its connection's event
 	work        int    // work caused by the current read; see workPerTurn
 }

@@ -20,7 +20,7 @@ var methods = map[string][]byte{
 	"DELETE": []byte("DELETE"), "OPTIONS": []byte("OPTIONS"), "HEAD": []byte("HEAD"),
 }
 
-// opaqueOrigin is the Origin that a browser sends for a page without one, such as a sandboxed frame.
+// opaqueOrigin is the Origin header that a browser sends for a page that has no origin, such as a sandboxed frame.
 var opaqueOrigin = []byte("null")
 
 func (t *Target[R]) hasMethodInPath() bool { return len(t.Path) < len(t.head.Path) }
@@ -109,7 +109,7 @@ func (t *Target[R]) applyBridgeOrigin() {
 }
 
 func (t *Target[R]) applyToHandler() {
-	_ = t.Params.Parse(t.head.RawQuery) // The query belongs to the application, so an invalid value is no error.
+	_ = t.Params.Parse(t.head.RawQuery) // Ignore the error: the query belongs to the application, which may use any values.
 	t.OriginParam = t.Params.Origin
 	xOrigin, has := t.head.Header("X-Origin")
 	if !has {
@@ -120,7 +120,7 @@ func (t *Target[R]) applyToHandler() {
 		method = methods[t.Params.Method]
 	}
 	if !t.allowsMethodOverride(method) {
-		if !bytes.Equal(t.Origin, opaqueOrigin) { // Another route that checks the request might otherwise take it for same-origin.
+		if !bytes.Equal(t.Origin, opaqueOrigin) { // Record X-Origin, or other routes could take the request for same-origin.
 			t.XOrigin = xOrigin
 		}
 		return

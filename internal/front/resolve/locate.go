@@ -139,14 +139,14 @@ func (t *Target[R]) servingRoute(path []byte, kind Kind) (R, MatchCriteria) {
 }
 
 // locateIntended detects near misses, such as a missing trailing slash or plain HTTP at a WebSocket service, and sets
-// Place and Nearby for them. It reports true if no route will serve the request.
+// t.Endpoint and t.Intended for them. It reports true if no route will serve the request.
 func (t *Target[R]) locateIntended() bool {
 	var none R
 	switch {
 	case t.Endpoint == EndpointHandshake, t.Endpoint == EndpointACMEChallenge, t.Endpoint == EndpointServer:
 		return false
 	case t.Endpoint == EndpointNone && len(t.Authority) == 0 && string(t.Method) == http.MethodOptions:
-		// This is a load balancer's health check.
+		// An OPTIONS request without a host is a load balancer's health check.
 		t.Endpoint = EndpointServer
 	case t.isMissingSlash():
 		t.Endpoint = EndpointMissingSlash
@@ -161,7 +161,7 @@ func (t *Target[R]) locateIntended() bool {
 }
 
 // isMissingSlash reports whether a request for /app is meant for the route /app/, even if it matches a route with a
-// shorter path. If so, it stores the intended route in t.Nearby.
+// shorter path. If so, it stores the intended route in t.Intended.
 func (t *Target[R]) isMissingSlash() bool {
 	if t.routes.UnusedLengths>>((len(t.Path)+len(slash))%64)&1 != 0 || bytes.HasSuffix(t.Path, slash) {
 		return false
@@ -187,7 +187,7 @@ func (t *Target[R]) isMissingSlash() bool {
 // should not if both routes lead to the same backend URL, if the client follows no redirects, or if other cannot serve
 // it.
 func (t *Target[R]) isMeantFor(other *MatchCriteria) bool {
-	// To http.proxy, an upgrade to h2c is an ordinary request.
+	// The HTTP proxy ignores an upgrade to h2c, and serves it as an ordinary request.
 	isOrdinaryUpgrade := t.IsHandshake && other.IsHTTPProxy && t.head.HasToken("Upgrade", "h2c")
 	switch own, head := &t.criteria, t.head; {
 	case len(own.Path) >= len(t.Path), own.Mount != "" && own.Mount == other.Mount:

@@ -127,7 +127,8 @@ func (r *Routes[R]) appendOwners(dst []R, own *MatchCriteria, found R, at *locat
 	}
 	accept := found.MatchCriteria().Path
 	if bytes.IndexByte(at.below, '%') >= 0 {
-		// A backend that does not decode paths takes /admin/%68elp for a page of /admin, and not for /admin/help.
+		// Also check the escaped path. A backend that does not decode paths takes /admin/%68elp for a page of /admin,
+		// and not for /admin/help.
 		paths = append(paths, append([]byte(accept), at.below...))
 	}
 	if hasDoubleSlash { // A backend that does not merge slashes takes /admin//help for a page of /admin.

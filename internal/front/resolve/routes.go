@@ -92,7 +92,8 @@ type Routes[R Route] struct {
 	// AppendOwnersAt is like [Router.AppendOwners], but for an alternative host or path, such as a forwarded host. The
 	// result includes the route that matches literally. It must be set if any route has an [Ownership].
 	AppendOwnersAt func(dst []R, own R, host, path []byte, kind Kind, role HostRole) (_ []R, ok bool)
-	// UnusedLengths has bit n%64 set if no route's path ends in a slash and has n bytes. It saves most requests a lookup.
+	// UnusedLengths is a filter that saves most requests the lookup for a missing trailing slash. Bit n%64 is set if no
+	// route has a path of n bytes that ends in a slash.
 	UnusedLengths uint64
 	// HasSeveralHosts is set if routes differ by host, so that a forwarded host could match another route than the
 	// request's own host does.

@@ -38,7 +38,7 @@ type Target[R Route] struct {
 	RawPath   []byte // RawPath is Resource with the client's original escaping.
 	Below     []byte // Below is the part of RawPath that follows the route's path.
 
-	IsHandshake bool // IsHandshake is set if the request has upgrade headers, whatever its Place is.
+	IsHandshake bool // IsHandshake is set if the request has upgrade headers, whatever it is routed to.
 	// WrongPath is set if the path lies below Route's path, but Route does not serve it.
 	WrongPath bool
 	// Unproven is set if the path has a method prefix, but the request lacks the origin headers that permit one
@@ -46,7 +46,7 @@ type Target[R Route] struct {
 	Unproven bool
 	// IsOfSession is set if [Target.Continue] has replaced the request's host or path with that of the resumed session.
 	IsOfSession bool
-	Fault       *http1.StatusError // Fault is the error to respond with if Place is EndpointMalformed.
+	Fault       *http1.StatusError // Fault is the error to respond with if Endpoint is EndpointMalformed.
 
 	// The origins named by the Origin header, the X-Origin header and the query. Each is nil if it is absent.
 	Origin, XOrigin, OriginParam []byte
@@ -223,7 +223,7 @@ func (t *Target[R]) RerouteToLocal(local R) {
 	}
 	if t.Endpoint == EndpointBalancer {
 		t.Endpoint = EndpointEvents
-		if len(subpath) == 0 { // The backend gets no suffix such as &x=1.
+		if len(subpath) == 0 { // Strip any KAAZING path suffix, such as &x=1, which is not meant for the backend.
 			t.Resource = t.Path[:len(t.criteria.Path)]
 		}
 	}
