@@ -11,7 +11,8 @@ const (
 	minProbes, maxProbes = 2, 12
 	// minProbeWeight is the minimum weight of a new sample in the moving average of the latency without load.
 	minProbeWeight = 0.25
-	// The handshakes that were pending when the limit began count as cleared once only 1/flushFactor of them remain.
+	// The server's initial backlog counts as cleared once only 1/flushFactor remains of the handshakes that were
+	// pending when the limit was turned on.
 	flushFactor = 16
 )
 

@@ -6,7 +6,7 @@ import (
 )
 
 const (
-	// minClientTimeout is how long a client must have waited before it disconnects to count as having timed out.
+	// minClientTimeout is the shortest wait after which a client's disconnect counts as a timeout.
 	minClientTimeout = 750 * time.Millisecond
 	// Client timeouts are ignored as noise if there are fewer than minTimeouts within about timeoutWindow.
 	minTimeouts, timeoutWindow = 8, 5 * time.Second
@@ -14,16 +14,17 @@ const (
 	sampleEvery = 16
 	// A server counts as serving nobody after unservedTime without a success, if unservedClients have timed out meanwhile.
 	unservedTime, unservedClients = 2 * time.Second, 32
-	// A server counts as slow for everyone if it serves at most quickShare clients quickly for each one that times out.
-	// That many get through by chance if a backlog is served in random order.
+	// A server counts as slow for everyone if the ratio of quickly served clients to timed-out clients is at most
+	// quickShare. The threshold is not zero, because a few clients get through by chance if a backlog is served in
+	// random order.
 	quickShare = 1.0 / 16
 	// Demand counts as a surge when clients time out at surgeFactor times the highest rate at which the server has served them.
 	surgeFactor = 1.5
-	// minCollapse is how long most clients must keep timing out before that triggers a limit. They also do so briefly when a
-	// frozen server resumes.
+	// minCollapse is how long most clients must keep timing out before handshakes are limited. A shorter period would
+	// also be triggered by a frozen server that has just resumed.
 	minCollapse = time.Second
-	// After a handshake limit has not helped, mass timeouts alone trigger no new one for a pause that doubles within these
-	// bounds.
+	// If limiting handshakes has not helped, mass timeouts alone do not turn the limit on again for a while. That pause
+	// doubles each time, from minPause to maxPause.
 	minPause, maxPause = 5 * time.Second, 5 * time.Minute
 	// minRise is the smallest increase in latency that is not ignored as jitter.
 	minRise = 250 * time.Millisecond
@@ -61,7 +62,7 @@ type overloadDetector struct {
 
 	// These fields describe the clients that timed out.
 	timeouts      decayingCount
-	clientTimeout time.Duration // the moving average of their wait, which estimates their timeout
+	clientTimeout time.Duration // the moving average of how long clients waited before they disconnected
 	unserved      int           // the number of timeouts since servedAt
 	unsampled     int
 
@@ -168,8 +169,8 @@ func (e *overloadDetector) isSlowForAll(now time.Time) bool {
 	return e.quick.at(now, timeoutWindow) <= quickShare*e.timeouts.at(now, timeoutWindow)
 }
 
-// hasSurge reports whether clients time out at well above the highest rate at which the server has served them. That takes a
-// burst or a retry storm; from a lesser overload, the server recovers by itself.
+// hasSurge reports whether clients time out at well above the highest rate at which the server has served them. Only a
+// burst or a retry storm causes that. A server recovers from a smaller overload without a limit.
 func (e *overloadDetector) hasSurge(now time.Time) bool {
 	return e.timeouts.at(now, timeoutWindow)/timeoutWindow.Seconds() >= surgeFactor*e.peakRate
 }
@@ -308,5 +309,6 @@ func (b *backlog) add(now, lateAt time.Time) {
 	b.added++
 }
 
-// keepsGrowing reports whether the server has long left a quarter of its new handshakes unanswered.
+// keepsGrowing reports whether the backlog has grown for minRounds rounds, each time by at least a quarter of the new
+// handshakes, and has not shrunk since.
 func (b *backlog) keepsGrowing() bool { return b.rounds >= minRounds && b.size >= b.sizeThen }

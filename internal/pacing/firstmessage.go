@@ -12,7 +12,7 @@ import (
 type FirstMessages struct {
 	mu       sync.Mutex
 	timeout  time.Duration // the wait after which most clients leave
-	timeouts decayingCount // clients that left after about f.timeout, minus those that left after another wait
+	timeouts decayingCount // clients that disconnected after about that timeout, minus those that did at other times
 	status   Period
 }
 

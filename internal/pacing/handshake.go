@@ -7,8 +7,8 @@ import (
 )
 
 const (
-	// A server counts as backlogged for slowWithin after a slow response. A handshake that later ones have overtaken there is
-	// presumed lost only after maxQueued.
+	// A server counts as backlogged for slowWithin after a slow response. If it answers later handshakes first, an
+	// unanswered handshake is presumed lost once it is maxQueued old.
 	slowWithin, maxQueued = 10 * time.Second, time.Minute
 	// minLinger is how long an abandoned handshake stays open at a server that shows no progress.
 	minLinger = 30 * time.Second
@@ -85,8 +85,8 @@ func (h *Handshake) Abandon() (lingers bool) {
 	return isSample || h.wasLimited
 }
 
-// IsQueued reports whether a response to h can still be expected, because the server is answering a backlog of other
-// handshakes. If the client of h has left, it is true for at least minLinger, and serves as the only timeout.
+// IsQueued reports whether a response to h can still be expected, because the server is working through a backlog. An
+// abandoned handshake has no other timeout, so for it the result stays true for at least minLinger.
 func (h *Handshake) IsQueued() bool {
 	s, age := h.limiter, time.Since(h.began)
 	s.mu.Lock()

@@ -26,8 +26,8 @@ const (
 // Handshakes limits the unanswered WebSocket handshakes at one server. It protects a server that accepts every
 // connection and queues the requests internally. It is safe for concurrent use, and the zero value is ready to use.
 //
-// A configured limit always applies. An [adaptiveLimit] is turned on when there is [overloadDetector] of an overload, and off
-// when it does not help or is no longer needed.
+// A configured limit always applies. An [adaptiveLimit] is turned on when the [overloadDetector] finds an overload, and
+// off when it does not help or is no longer needed.
 type Handshakes struct {
 	isLimited atomic.Bool // the adaptive limit applies
 	sampler   sampler
@@ -63,7 +63,7 @@ type Limit struct {
 	Fixed      int // the configured maximum; 0 for none
 	Adaptive   bool
 	IsShedding bool          // clients also time out in the caller's own queue, so the demand exceeds the rate of handshakes
-	HasWaited  bool          // the client comes from the wait queue, so it may be the one that periodically passes a full limit
+	HasWaited  bool          // the client was queued, so it may be the periodic extra handshake above the limit
 	Waited     time.Duration // how long the limit has delayed the client; 0 if the caller cannot detect a disconnect
 }
 

@@ -8,7 +8,8 @@ import (
 const (
 	// The histogram of client wait times has buckets that grow by 9% each, from minClientTimeout to a minute.
 	bucketsPerDoubling, numBuckets = 8, 52
-	// A histogram entry decays to 1/e in histogramWindow, and is ignored below minWeight, which takes a minute.
+	// Histogram entries decay exponentially with the time constant histogramWindow. An entry is ignored once it is
+	// below minWeight, which takes a minute.
 	histogramWindow, minWeight = 20 * time.Second, 0.05
 )
 

@@ -30,11 +30,11 @@ const (
 	// the threshold.
 	overflowDropRate, dropWeight = 0.3, 1.0 / 8
 
-	// A connect may take two round trips plus minAckTimeout. That is short, because a server can empty a small listen queue in
-	// 10 ms.
+	// A connect counts as dropped if it is not acknowledged within two round trips plus minAckTimeout. The margin is
+	// short so that redials keep up with a server that empties a small listen queue in 10 ms.
 	minAckTimeout = 3 * time.Millisecond
-	// maxBackoff caps the extra time between redials while the server acknowledges nothing. With more, another gateway that
-	// redials more often would win every opening in the listen queue.
+	// maxBackoff caps the extra time between redials while the server acknowledges nothing. With a longer backoff,
+	// another gateway that redials more often would win every opening in the listen queue.
 	maxBackoff = 20 * time.Millisecond
 	// unknownRTT is the assumed round-trip time until one has been measured.
 	unknownRTT = 100 * time.Millisecond
@@ -179,9 +179,9 @@ func (p *Pacer) Suspend() {
 	p.notifyAndUnlock()
 }
 
-// Refused records a handshake rejection that marks the server down, and suspends pacing if there have been only
-// rejections for half a second. Each successful health probe marks such a server up for a moment, and all waiting
-// clients should try it then, rather than only a few.
+// Refused records that the server has rejected a handshake, and suspends pacing if it has rejected all of them for half
+// a second. Such a server may still pass health probes, each of which marks it up for a moment. Without pacing, all
+// waiting clients can try it in that moment.
 func (p *Pacer) Refused() {
 	const longEnough = 500 * time.Millisecond
 	p.mu.Lock()
@@ -289,7 +289,7 @@ type window struct {
 }
 
 const (
-	// minPeriod is the shortest time constant for the exponential decay of window.held.
+	// minPeriod is the shortest time constant for the exponential decay of window.connectSeconds.
 	minPeriod = 50 * time.Millisecond
 	// The connect limit is the measured concurrency times a gain, which falls from maxGain to minGain as the drop rate rises to
 	// minGainDropRate.

@@ -5,9 +5,9 @@ import "time"
 // impatientFor is how long a queue serves the newest client first after a client has given up.
 const impatientFor = time.Second
 
-// overtakesPerHalfClose is how many newer clients may be served first because of one client that has half-closed, and
-// so probably given up. That client stays in the queue, so without a bound the queue would never return to FIFO order.
-// The number is enough to clear a backlog at 90% load.
+// overtakesPerHalfClose is how many newer clients may be served first for each queued client that has half-closed its
+// connection, and so has probably given up. That client stays in the queue, so without a bound the queue would never
+// return to FIFO order. The number is enough to clear a backlog at 90% load.
 const overtakesPerHalfClose = 16
 
 // A Patience keeps even a long queue in FIFO order until its clients start giving up. It is for queues whose clients
@@ -19,7 +19,8 @@ type Patience struct {
 	overtakes  int // how many newer clients may still be served ahead of the half-closed ones
 }
 
-// GiveUp records that a client has left the queue unserved, after waiting for that long.
+// GiveUp records that a client has left the queue without being served. It is ignored if waited is less than
+// [MaxQueueDelay].
 func (p *Patience) GiveUp(waited time.Duration) {
 	if waited >= MaxQueueDelay {
 		p.gaveUp = time.Now()

@@ -12,10 +12,12 @@ import (
 // newest client first once the oldest has waited for [MaxQueueDelay]. The excess then waits until it leaves or times out,
 // and the others are served at once. With a [Patience], the order changes only while clients give up.
 
-// MaxQueueDelay is how long the oldest client must have waited for a queue to count as long.
+// MaxQueueDelay is the wait of the oldest client at which a queue counts as overloaded, and may serve the newest client
+// first.
 const MaxQueueDelay = 250 * time.Millisecond
 
-// QueueAlarmDelay is how long a queue must stay long before it raises an alarm. A failover alone takes less time.
+// QueueAlarmDelay is how long a queue must stay overloaded before it raises an alarm. It is longer than a failover, so
+// that a failover alone raises none.
 const QueueAlarmDelay = 5 * time.Second
 
 // A WaitQueue holds waiting values. The zero value is empty. It is not safe for concurrent use.
@@ -31,7 +33,7 @@ func NewPatientQueue[T any]() WaitQueue[T] { return WaitQueue[T]{patience: new(P
 type WaitEntry[T any] struct {
 	value   T
 	since   time.Time
-	element *list.Element // nil once it has left the queue
+	element *list.Element // nil once the value has left the queue
 }
 
 // Push adds v to the queue.

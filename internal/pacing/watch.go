@@ -11,8 +11,9 @@ const (
 	// fastPoll is the minimum time between two checks while connects are throttled, for a connection whose first bytes
 	// await their ACK.
 	fastPoll = 5 * time.Millisecond
-	// dataMargin is the extra wait for an ACK before a connection's first bytes are resent on a new connection. If the ACK is
-	// only late, the server gets them twice. The kernel's next retransmission is 400 ms away.
+	// dataMargin is the extra wait for an ACK before a connection's first bytes are resent on a new connection. It
+	// lowers the risk that the server gets them twice because the ACK was only late. It is below the 400 ms after which
+	// the kernel would retransmit them again.
 	dataMargin = 300 * time.Millisecond
 	// A SYN counts as lost once its ACK is more than overdueAfter late, allowing for the round trip. Several such
 	// losses start the throttling before the kernel retransmits the SYNs in one burst. The server would acknowledge
@@ -24,16 +25,16 @@ const (
 	// maxRepeats caps how often a client's first bytes are resent on a new connection. A broken path may pass SYNs but never
 	// data.
 	maxRepeats = 3
-	// A dial is no longer aborted and retried once only finalAttemptTime remains of its connect timeout. A host that accepts no
-	// connections therefore causes an ordinary timeout.
+	// finalAttemptTime is the last part of the connect timeout, in which a dial is no longer aborted and retried. A
+	// host that accepts no connections therefore causes an ordinary timeout.
 	finalAttemptTime = 500 * time.Millisecond
 
-	// Dropped bytes that are unsafe to resend on a new connection rely on TCP retransmission, which succeeds only if the listen
-	// queue has room. So new connects pause once such a connection is blockAfter old. They resume at maxHold: the host may be
-	// gone, which only a new dial finds out.
+	// If the server drops bytes that are unsafe to resend on a new connection, only TCP retransmission can deliver
+	// them, and it needs room in the listen queue. So new connects pause once such a connection is blockAfter old. They
+	// resume when it is maxHold old, because the host may be gone, and only a new dial would detect that.
 	//
-	// Such bytes count as dropped only if the queue drops connects too. Otherwise the path may be losing its large packets
-	// (an MTU black hole), and holding other clients back would help nobody.
+	// Such bytes count as dropped only if the listen queue drops connects too. Otherwise the path may be losing its
+	// large packets (an MTU black hole), and pausing other clients would not help.
 	blockAfter = 600 * time.Millisecond
 	maxHold    = 5 * time.Second
 )
@@ -241,7 +242,7 @@ func (w *Watch) CheckResent() error {
 // must hold w.pacer.mu.
 func (w *Watch) noteConnected(s State, now time.Time) {
 	w.wasConnected, w.isStuck, w.connectTime = true, false, now.Sub(w.countedSince)
-	if !w.isPaced { // an unthrottled dial is polled late, so the round trip is a better estimate
+	if !w.isPaced { // an unthrottled dial is checked late, so estimate its connect time by the round trip
 		w.connectTime = s.RTT
 	}
 	w.leaveWindow()
