@@ -39,7 +39,7 @@ func (c *splitter) split(b Bounds, p []byte, maxSize int, f func(message []byte)
 	}
 	c.searched = max(len(p)-len(b.End)+1, 0)
 	if len(p) == 0 {
-		c.rest = nil // an idle backend holds no memory
+		c.rest = nil // free the buffer, so that an idle connection holds no memory
 		return nil
 	}
 	c.rest = append(c.rest[:0], p...)

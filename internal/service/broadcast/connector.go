@@ -47,7 +47,7 @@ func newConnector(s *Service, list []BackEnd) *connector {
 	c := &connector{gatherer: gatherer{s: s}, backends: list}
 	var backends []*upstream.Backend
 	for _, b := range list {
-		// No health check: each round of attempts starts with the first backend.
+		// Backends have no health checks here, so each round of connection attempts starts with the first backend.
 		backends = append(backends, s.follow(b))
 	}
 	s.pool = upstream.New(backends, upstream.Options{}, s.o.Logger)
@@ -94,7 +94,7 @@ func (c *connector) attempt() upstream.Attempt {
 	return upstream.Attempt{Lease: &c.lease, Loop: c.worker().Loop, Caller: c}
 }
 
-// OnAcquired implements [upstream.Caller], as the following methods do.
+// OnAcquired implements [upstream.Caller]. It cancels the connection attempt if the connector has been stopped.
 func (c *connector) OnAcquired(error) bool {
 	if c.stopped.Load() {
 		c.lease.Release()
@@ -137,7 +137,8 @@ func (c *connector) dialLater() {
 // addressPoll is how often a disconnected connector checks the resolver's cache for new addresses.
 const addressPoll = 250 * time.Millisecond
 
-// awaitNewAddress calls then if a backend gets an address that is not in known before the duration left has passed.
+// awaitNewAddress polls the backends' addresses for up to the duration left. It calls the function then as soon as it
+// finds an address that is not in known.
 func (c *connector) awaitNewAddress(known []netip.AddrPort, left time.Duration, then func()) {
 	if left <= addressPoll || c.stopped.Load() {
 		return

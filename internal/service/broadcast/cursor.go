@@ -32,13 +32,15 @@ const (
 	window = 8 // messages hashed to locate an anchor
 	// afterSilence is the Before of an anchor that ends a silence. Other anchors have a Before of at least window.
 	afterSilence = 1
-	// base of the rolling hashes is odd and 3 mod 8, so that base^n - 1 has few factors of two.
+	// base is the multiplier of the rolling hashes. It is 3 modulo 8, so that base^n - 1 has few factors of two, which
+	// keeps the 64-bit hashes from losing bits.
 	base = 0x9E3779B97F4A7C13
 	// windowMask selects the bits of a window's hash that an ID carries. Check is carried in full.
 	windowMask = ^uint64(1<<24 - 1)
 )
 
-// CursorOptions must be the same for all receivers.
+// CursorOptions configure how message IDs are derived. All members that receive a feed must use the same options, or
+// they cannot resolve each other's IDs.
 type CursorOptions struct {
 	Skew time.Duration // maximum delay between two receivers of one message, including clock skew
 	// Ignore matches the parts of a message that differ between receivers, and may be nil. A message that it matches
@@ -50,8 +52,8 @@ type CursorOptions struct {
 type Cursor struct {
 	Window uint64 // hash of the window that ends at the anchor
 	At     int64  // when the issuer received the anchor, in Unix ms
-	Before uint32 // messages up to the anchor that Check covers
-	Since  uint32 // messages after the anchor that Check covers
+	Before uint32 // how many messages up to and including the anchor are hashed into Check
+	Since  uint32 // how many messages after the anchor are hashed into Check
 	Check  uint64
 }
 
@@ -63,7 +65,7 @@ type entry struct {
 	at     int64
 	anchor uint64 // 1-based index of the latest anchor; 0 if there is none
 	fresh  uint64 // 1-based index of the latest entry whose window was new
-	before uint32 // ID.Before, if this entry is an anchor
+	before uint32 // the value for Cursor.Before, if this entry is an anchor
 }
 
 // A Track indexes the messages that one receiver has seen. It is not safe for concurrent use.
@@ -164,7 +166,7 @@ func (t *Track) Forget(first uint64) {
 	if oldest <= t.dropped {
 		return
 	}
-	// The oldest message's id also covers entries that precede it.
+	// Keep some earlier entries too, because the ID of the oldest remaining message hashes the messages before it.
 	cutoff := t.at(oldest-1).at - 5*t.skew
 	n := 0
 	for uint64(n)+t.dropped+1 < min(oldest, t.recent) && t.entries[n].at < cutoff {
@@ -191,7 +193,8 @@ func (t *Track) span(i uint64, n uint32) (h uint64, ok bool) {
 	return h, true
 }
 
-// ID returns the id of a message, or of the previous one if it was skipped. ok is false if it has no id.
+// ID returns the ID of the message with the given sequence number or, if CursorOptions.Ignore skipped that message, of
+// the previous one. ok is false if the message has no ID.
 func (t *Track) ID(number uint64) (id Cursor, ok bool) {
 	i := t.upTo(number)
 	if i <= t.dropped {

@@ -13,17 +13,17 @@ type hub struct {
 	backlog     backlog // bursts held for subscribers that are behind, and for resuming
 	behind      int     // number of subscribers that are behind
 	needed      uint64  // number of the earliest burst that one of those subscribers has needed
-	window      int     // the size limit of late, in bytes
-	replayBytes int     // bytes of late that are retained for clients that resume
+	window      int     // the size limit of backlog, in bytes
+	replayBytes int     // how many bytes of backlog are retained for clients that resume
 
 	nextSeq uint64 // sequence number of the next message
 	pos     string // the position after the latest message
 
 	restoredBacklog *backlog // the backlog that the positions of subscribers restored from a snapshot refer to
 
-	queue    []*parcel // bursts not yet delivered to all subscribers; the first ones are those of pass
+	queue    []*parcel // message batches not yet delivered to all subscribers, oldest first
 	pass     pass
-	nextTurn func() // h.deliverSlice, bound once
+	nextTurn func() // h.deliverSlice, stored once to avoid an allocation per call
 }
 
 // begin prepares h for its first subscriber.
@@ -40,7 +40,7 @@ func (h *hub) configure(s *Service) {
 	h.window, h.replayBytes = max(s.o.MaxPending-s.mark(), s.o.Resume.Bytes), s.o.Resume.Bytes
 }
 
-// add subscribes s. Its first message is the one after the pass in progress.
+// add subscribes s to the hub. s does not get the messages that are being delivered at this moment, only later ones.
 func (h *hub) add(s *subscriber) {
 	s.index, s.pass = h.subs.Len(), h.pass.number
 	h.subs.Append(s)
@@ -73,8 +73,8 @@ func (h *hub) markBehind(next uint64) {
 	}
 }
 
-// caughtUp records that a subscriber no longer needs the backlog. After the last one, it frees the backlog's memory,
-// except for what resuming needs.
+// caughtUp records that a subscriber no longer needs the backlog. Once no subscriber is behind, it frees the backlog's
+// memory, except for the messages that resuming clients may need.
 func (h *hub) caughtUp() {
 	switch h.behind--; {
 	case h.behind > 0:

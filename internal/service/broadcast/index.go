@@ -26,7 +26,7 @@ type Resume struct {
 // A feedIndex assigns and resolves the position ids of a feed. It is safe for any goroutine.
 type feedIndex struct {
 	o        Resume
-	token    string // see session.Positions
+	token    string // the random token by which clients recognize position markers
 	restored bool   // token was restored from a snapshot
 
 	// mu guards the fields below. It is held while a burst is posted to the loops, so that all see the same order.
@@ -35,7 +35,7 @@ type feedIndex struct {
 	next      uint64    // sequence number of the next message
 	retained  []span    // the bursts in the replay buffer
 	size      int       // their total size in bytes
-	began     int64     // Unix ms since which retained is complete; 0 after the first eviction
+	began     int64     // the time, in Unix ms, since which no message was evicted; 0 once one was
 	downSince time.Time // when the backend disconnected; zero while it is connected
 	text      []byte    // scratch buffer for a burst's ids
 	ends      []int     // end offset of each id in text
@@ -53,7 +53,7 @@ type span struct {
 // A burstKey identifies a burst in the feed.
 type burstKey struct {
 	first uint64
-	gap   bool // a gap has no messages, so the next burst has the same first
+	gap   bool // distinguishes a gap, which has no messages, from the next burst
 }
 
 func newFeedIndex(o Resume) *feedIndex {
@@ -224,7 +224,7 @@ func (r *feedIndex) restoreBurst(k *session.KeptShared) *session.Shared {
 	return m
 }
 
-// start drops old, once every loop has restored its bursts. r may be nil.
+// start frees r.old, the bursts restored from a snapshot, once every loop has taken its references. r may be nil.
 func (r *feedIndex) start() {
 	if r != nil {
 		r.mu.Lock()

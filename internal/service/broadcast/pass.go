@@ -16,7 +16,8 @@ type pass struct {
 	first   uint64 // the backlog's number for the first parcel, if stored
 }
 
-// writeUnit is the number of bytes that take about as long to send as the system call itself.
+// writeUnit is the number of bytes whose copying costs about as much time as the fixed overhead of one write system
+// call.
 const writeUnit = 16 << 10
 
 // deliver queues p for all subscribers, and starts delivering it at once unless a pass is in progress.
@@ -55,7 +56,8 @@ func (h *hub) deliverSlice() {
 
 // beginPass joins as many queued bursts as fit into one, so that each subscriber costs one write for all of them.
 func (h *hub) beginPass() {
-	// After a reload that turns resuming off, new clients have no token and would take markers for feed data.
+	// Strip the position markers if a reload has turned resuming off. New clients cannot recognize them, and would
+	// mistake them for feed data.
 	if h.queue[0].Positions != nil && h.replayBytes == 0 {
 		h.queue[0] = h.queue[0].withoutPositions()
 	}

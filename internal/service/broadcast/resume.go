@@ -16,8 +16,9 @@ func (s *subscriber) wantsPositions(m *session.Shared) bool {
 	return m.Positions != nil && s.ch.Follows()
 }
 
-// needsToken reports whether the client recognizes markers only by a token that it got in its first message. A seeking
-// client has had no message yet, and event streams have no markers.
+// needsToken reports whether the client relies on a token from its first message to tell position markers from feed
+// data. That excludes a client whose resume position is still being looked up, since it has had no message yet, and
+// Server-Sent Events clients, which get no markers.
 func (s *subscriber) needsToken() bool {
 	return s.ch.Kind() == session.KindWebSocket && s.ch.Follows() && s.pace != seeking
 }
@@ -81,7 +82,7 @@ func (s *subscriber) sendPosition(pos string, gap *time.Duration) {
 // sendGap notifies a reconnecting client of lost messages. away is its absence in ms, or 0 if unknown.
 func (s *subscriber) sendGap(away int64) {
 	gap := time.Duration(away) * time.Millisecond
-	s.sendPosition(session.NoPosition, nil) // the first marker confirms support for positions; the current one follows the gap
+	s.sendPosition(session.NoPosition, nil) // the first marker only tells the client that resuming is supported
 	s.sendPosition(s.h.pos, &gap)
 }
 
@@ -142,7 +143,7 @@ func (s *Service) markGap(from *flow) {
 		r.assignIDs(&p.Shared, now)
 		p.Positions.Gap, p.Positions.Away = true, now.Sub(r.downSince)
 		s.hand(p, from)
-	} else if r.next == 0 { // the first connection: the time before it is not a silence of the feed
+	} else if r.next == 0 { // first connection: do not count the time before it as silence in the feed
 		r.restart()
 	}
 	r.downSince = time.Time{}

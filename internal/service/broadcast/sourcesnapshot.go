@@ -88,7 +88,7 @@ func (l *listener) resume(k *KeptService, _ session.Passage) {
 		group = addrs[0].Addr()
 	}
 	socket.Restore(saved.Membership, group, l.s.o.Interface)
-	socket.AllowSubstitute() // as any other reload does
+	socket.AllowSubstitute() // like a reload, an upgrade may replace a removed interface
 	l.socket = socket
 }
 

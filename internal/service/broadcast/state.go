@@ -79,8 +79,9 @@ func (s *Service) Activate() {
 	}
 }
 
-// Adopt applies the limits of s to a subscriber of its [State], and returns it. It returns nil for
-// any other receiver. A client that does not know the token of s is asked to reconnect.
+// Adopt moves the subscriber old to s after a reload, applies the limits of s, and returns the subscriber. It returns
+// nil if old is not a subscriber of the same [State]. A client that cannot recognize the position markers of s is asked
+// to reconnect.
 func (s *Service) Adopt(ch session.Channel, old session.Receiver) session.Receiver {
 	sub, ok := old.(*subscriber)
 	if !ok || sub.h != &s.hubs[ch.Worker().Index] {
@@ -127,8 +128,9 @@ func (s *Service) takeIndex(r *feedIndex) {
 	}
 }
 
-// activate returns old's connector in place of c if its connection can be reused. It removes that connector from old,
-// so that stopping old does not close the connection.
+// activate returns the connector to use after a reload: the connector of the service old if its backend connection can
+// be reused, and otherwise c. A reused connector is removed from old, so that stopping old does not close the
+// connection.
 func (c *connector) activate(old *Service) source {
 	for at, src := range old.sources {
 		before, ok := src.(*connector)

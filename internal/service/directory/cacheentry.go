@@ -36,7 +36,7 @@ type cacheEntry struct {
 	read        atomic.Int64 // read is when the content was last read or claimed for rereading, in nanoseconds since epoch.
 	referenced  atomic.Bool  // The entry has been requested since the last eviction scan.
 	refs        refCount
-	baseListing // The listing is set only for the fallback page.
+	baseListing // The names in the base directory. Only the fallback page's entry has them.
 
 	copies     atomic.Int32               // copies counts the responses that were copied because there was no in-memory file for sendfile.
 	descriptor atomic.Pointer[descriptor] // descriptor is nil for most entries.
@@ -91,8 +91,8 @@ func (h *Handler) cacheFile(key string, f *file, opened *os.File) {
 	}
 }
 
-// isCurrent reports whether k is an up-to-date entry for the fallback page f. Many routes reach the fallback through
-// the slow path, and must not each replace its entry.
+// isCurrent reports whether k is an up-to-date cache entry for the fallback page f. Many different paths lead to that
+// page, and the check keeps each of their cache misses from replacing the entry.
 func (k *cacheEntry) isCurrent(f *file) bool {
 	return k.isFallback() && k.version == f.version && k.sum == f.sum && k.trail.holds() && time.Since(k.listedAt) < k.handler.memory.quiet
 }

@@ -22,7 +22,8 @@ const (
 	// The cache holds at most maxDescriptors descriptors, and at most 1/descriptorShare of the limit on open files.
 	maxDescriptors  = 256
 	descriptorShare = 64
-	// memoryFileShare limits the second copies in in-memory files to 1/memoryFileShare of the cache's size.
+	// memoryFileShare limits the in-memory files, which duplicate cached content for sendfile, to 1/memoryFileShare of
+	// the cache's size.
 	memoryFileShare = 4
 	// memoryFileAfter is the number of responses without TLS after which a file gets an in-memory file for sendfile.
 	// Creating one costs about as much as it saves in two responses.

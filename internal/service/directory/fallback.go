@@ -18,8 +18,8 @@ import (
 // fetchDest is the header in which a browser says what it will do with the response.
 const fetchDest = "Sec-Fetch-Dest"
 
-// revalidated is the default cache policy of the fallback page. A browser that guessed a lifetime would keep the old
-// page of an application for each of its routes, with links to scripts that a deploy has removed.
+// revalidated is the default Cache-Control policy of the fallback page. Without it, a browser could cache an outdated
+// page of a single-page application, with links to scripts that a deployment has removed.
 var revalidated = newPolicy([]Directive{{Name: "no-cache"}})
 
 // fallbackKey is the cache key of the fallback page. No request path can equal it.
@@ -28,8 +28,8 @@ const fallbackKey = "\nfallback"
 // fallbackVary names the request headers that distinguish a single-page application's route from an asset.
 var fallbackVary = http1.Field{Name: []byte("Vary"), Value: []byte(fetchDest + ", Accept")}
 
-// HasFallback reports whether a fallback page is configured. If so, the server also passes on paths with an escaped
-// slash.
+// HasFallback reports whether a fallback page is configured. If so, the server lets paths with an escaped slash reach
+// h, since they may be routes of a single-page application.
 func (h *Handler) HasFallback() bool { return h.fallback != "" }
 
 // failOrFallBack responds to a request that matches no file: with the fallback page if it applies, and otherwise with
@@ -86,7 +86,7 @@ func (h *Handler) isPage(name string, dest, accept []byte) bool {
 	switch string(dest) {
 	case "document", "iframe", "frame":
 		return true
-	case "", "empty": // The client is not a browser, is one without TLS, or is a script's fetch.
+	case "", "empty": // A script's fetch, a browser on plain HTTP, or another kind of client.
 		media := h.mediaType(name)
 		return media == "" || strings.HasPrefix(media, "text/html") || bytes.HasPrefix(accept, []byte("text/html"))
 	}
@@ -140,7 +140,8 @@ func (h *Handler) listBase(k *cacheEntry) {
 	k.names, k.trail = names, k.trail.with(step{place: h.dir, follows: true, listed: true, state: version})
 }
 
-// lacks reports whether t is certain not to exist. Beyond ASCII, a file system may take several spellings for one name.
+// lacks reports whether the listing proves that t does not exist. It reports false for a non-ASCII name, because a file
+// system may treat several Unicode spellings as the same name.
 func (l *baseListing) lacks(t target) bool {
 	top, _, _ := strings.Cut(t.name, "/")
 	_, found := slices.BinarySearch(l.names, strings.ToLower(top))

@@ -49,7 +49,7 @@ func (h *Handler) setSum(f *file, sum uint64) {
 	f.sum = sum
 	f.tag = f.entityTag()
 	f.isDateReused = h.dates.record(h.dir, f)
-	// Where no date can be relied on, only a strong tag resumes a download.
+	// Make the ETag strong if Last-Modified is unusable, because a client needs one of the two to resume a download.
 	if h.ranges && (h.exactValidators || f.modified == nil || f.isAfter(h.now())) && !h.maySendCompressed(f) {
 		f.tag = f.tag[len(weakPrefix):]
 	}

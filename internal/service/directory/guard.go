@@ -9,9 +9,9 @@ import (
 	"sync"
 )
 
-// A guard keeps the [Secrets] from being served out of one directory. A file is checked when it is opened, so one in the
-// [Memory] costs nothing. It is checked against the last scan of the secrets, and a request waits for a new scan only if
-// the file is among the [suspects]. [Secrets.Watch] finds any other change.
+// A guard prevents one directory from serving the gateway's [Secrets]. A file is checked only when it is opened, so
+// cache hits cost nothing. The check uses the last scan of the secrets, and a request waits for a new scan only if the
+// file is among the [suspects]. [Secrets.Watch] finds all other changes.
 type guard struct {
 	secrets *Secrets // nil for none
 	dir     string
@@ -29,7 +29,8 @@ const maxOpens = 8
 // An opener opens a regular file or a directory.
 type opener func() (*os.File, state, error)
 
-// open returns what open does, or errSecret. name is the file that it opens.
+// open calls the given opener for the file name, and returns its results. It fails with errSecret if the file is a
+// secret.
 func (g guard) open(name string, open opener) (*os.File, state, error) {
 	if g.secrets == nil {
 		return open()
@@ -61,23 +62,23 @@ func (g guard) open(name string, open opener) (*os.File, state, error) {
 
 // needsScan reports whether file may have become a secret since the last scan.
 func (g guard) needsScan(name string, file state) bool {
-	isOld := g.secrets.covers(file) // Ask first, so that the index is at least as recent as the answer.
+	isOld := g.secrets.covers(file) // Call covers before loading the index, so that the index is at least as recent.
 	index := g.secrets.index.Load()
 	switch {
 	case index.current == nil: // No scan has ended yet.
 		return true
-	case !isOld: // It may also have reused the inode of a secret that is gone.
+	case !isOld: // A new file may also have reused the inode of a deleted secret.
 		return index.current[file.id()] || index.includesNew(filepath.Join(g.dir, name), file)
 	case g.follows:
 		names, _ := followLinks(filepath.Join(g.dir, name))
 		return index.includesOld(names...)
-	default: // Links need no look: any file that they lead to has been served under its own name.
+	default: // Links stay inside the directory, where their targets are served under their own names anyway.
 		return index.includesOld(nameOf(name))
 	}
 }
 
-// isPublic reports whether a file inside the directory is certain to be no secret. It is for event loops: it never scans,
-// and looks only at a path that the kernel has just found in its cache.
+// isPublic reports whether a file inside the directory is certainly not a secret. Event loops may call it, because it
+// never scans the secrets, and examines only a path that the kernel has just found in its cache.
 func (g guard) isPublic(name string, file state) bool {
 	if g.secrets == nil {
 		return true
@@ -99,14 +100,15 @@ func (g guard) filter() func(name string) bool {
 	return func(name string) bool { return g.isSecret(name, scan) || g.isCompressedSecret(name, scan) }
 }
 
-// isCompressedSecret reports whether name is NAME.gz or the like, beside a secret NAME: a build has compressed the whole
-// folder.
+// isCompressedSecret reports whether name is a precompressed copy of a secret, such as key.pem.gz next to key.pem. Such
+// copies arise when a build compresses a whole directory.
 func (g guard) isCompressedSecret(name string, scan func()) bool {
 	original, isCompressed := cutCoding(name)
 	return isCompressed && g.isSecret(original, scan)
 }
 
-// isSecret reports whether name leads to a secret. It calls scan if the last one cannot tell.
+// isSecret reports whether the file name is a secret. It first calls scan if the last scan may be outdated for that
+// file.
 func (g guard) isSecret(name string, scan func()) bool {
 	s, ok := newStep(filepath.Join(g.dir, name), true)
 	if !ok || s.isDir() {

@@ -75,7 +75,7 @@ func (h *Handler) readOnLoop(loop int, t target, key []byte) (*file, []byte, err
 		return nil, nil, errMayBlock
 	}
 	if isPopular && m.isQuiet(version) {
-		m.wants(h, string(key)) // Count this request, so that the goroutine's is the second and caches the file.
+		m.wants(h, string(key)) // Count this request, so that the goroutine sees a repeat and caches the file.
 		return nil, nil, errMayBlock
 	}
 	f, content := h.newFile(name, version), r.content[:version.size]

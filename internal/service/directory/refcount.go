@@ -32,7 +32,7 @@ func (m *Memory) ref(k *cacheEntry, loop int) bool {
 	return true
 }
 
-// unref releases a reference that join has taken on the same loop.
+// unref releases a reference that [Memory.ref] has taken on the same loop.
 func (m *Memory) unref(k *cacheEntry, loop int) {
 	u := &k.refs
 	if u.counts[loop%len(u.counts)].Add(-1); u.dropped.Load() {

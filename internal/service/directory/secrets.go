@@ -17,21 +17,22 @@ import (
 type SecretList interface {
 	// Candidates returns the paths of the files that may be secret now.
 	Candidates() []string
-	// IsSecret reports whether a candidate is secret. Unless there is an error, that holds until the file changes.
+	// IsSecret reports whether the file at a candidate path is secret. Unless there is an error, the result stays valid
+	// until the file changes.
 	IsSecret(path string) (bool, error)
 	// Folders returns the real paths of the folders below which new secrets may appear. Some may not exist.
 	Folders() []string
 }
 
-// Secrets knows the files of a [SecretList] by device and inode, so that no name or link hides them. It is safe for any
-// goroutine.
+// Secrets identifies the files of a [SecretList] by device and inode, so that they are recognized under any name or
+// link. It is safe for any goroutine.
 type Secrets struct {
 	list    SecretList
 	index   atomic.Pointer[secretIndex] // replaced only if a scan finds a change
 	scanned atomic.Int64                // when the last complete scan began, in Unix nanoseconds
 
 	scanning sync.Mutex
-	scans    atomic.Uint64 // that have begun
+	scans    atomic.Uint64 // the number of scans that have begun
 }
 
 // A secretIndex is the result of a scan. It never changes.
@@ -42,21 +43,23 @@ type secretIndex struct {
 	suspects
 }
 
-// A candidate is what a path has led to.
+// A candidate describes the file that a scan found at a path that may hold a secret.
 type candidate struct {
-	state     // zero if the path leads nowhere
+	state     // zero if no regular file is at the path
 	isSecret  bool
 	isCertain bool          // false if the content could not be read
 	versions  []fileVersion // the latest secrets at this path, the oldest first
 	address
 }
 
-// maxVersions bounds the replaced files that are remembered for a path. A key that has been replaced may still be valid.
+// maxVersions limits how many earlier versions of a secret file are remembered for each path. They stay protected
+// because a replaced key may still be valid.
 const maxVersions = 16
 
 type fileID struct{ device, inode uint64 }
 
-// A fileVersion outlasts renames and new links, and does not match another file that reuses the inode.
+// A fileVersion identifies one version of a file's content. It is unaffected by renames and new links, and does not
+// match another file that reuses the inode.
 type fileVersion struct {
 	fileID
 	size, modified int64
@@ -66,7 +69,8 @@ func (s state) id() fileID { return fileID{s.device, s.inode} }
 
 func (s state) fileVersion() fileVersion { return fileVersion{s.id(), s.size, s.modified} }
 
-// NewSecrets returns the Secrets of list, without reading the disk. previous are those from before a reload, or nil.
+// NewSecrets returns the Secrets of list, without reading the disk. previous holds the Secrets from before a reload, or
+// is nil.
 func NewSecrets(list SecretList, previous *Secrets) *Secrets {
 	s, index := &Secrets{list: list}, &secretIndex{candidates: make(map[string]candidate)}
 	if previous != nil {
@@ -78,7 +82,7 @@ func NewSecrets(list SecretList, previous *Secrets) *Secrets {
 	return s
 }
 
-// Scan finds out which files the paths of the list lead to now. Callers that wait together share a scan.
+// Scan updates the index with the files that are now at the list's paths. Concurrent callers may share one scan.
 func (s *Secrets) Scan() {
 	before := s.scans.Load()
 	s.scanning.Lock()
@@ -99,8 +103,9 @@ func (s *Secrets) Scan() {
 	s.scanned.Store(began.UnixNano())
 }
 
-// Watch scans the secrets once in maxAge, until ctx ends. That finds the changes that no request suspects, and lets a
-// key be recognized after it has been replaced. A scan may outlast ctx if the file system hangs.
+// Watch scans the secrets every maxAge until ctx ends. These scans find changes that no request triggers a scan for,
+// and record each key so that it is still recognized after it has been replaced. A scan may outlast ctx if the file
+// system hangs.
 func (s *Secrets) Watch(ctx context.Context) {
 	for {
 		select {
@@ -112,7 +117,7 @@ func (s *Secrets) Watch(ctx context.Context) {
 	}
 }
 
-// examine returns what path leads to now. c is what it led to before.
+// examine describes the file that is now at path. c is the result of the previous scan for that path.
 func (s *Secrets) examine(path string, c candidate) candidate {
 	now, _ := newStep(path, true)
 	if now.kind != unix.S_IFREG {
@@ -151,13 +156,14 @@ func (x *secretIndex) has(file state) bool {
 	return x.current[file.id()] || x.former[file.fileVersion()]
 }
 
-// clockTick is more than the step of the clock with which the kernel stamps files.
+// clockTick is an upper bound on the granularity of the clock that the kernel uses for file timestamps.
 const clockTick = 20 * time.Millisecond
 
-// covers reports whether the last scan has seen file as it is now. Creating, linking and renaming a file all change it.
+// covers reports whether file has been unchanged since before the last scan began. It compares the file's ctime, which
+// creating, linking and renaming all update.
 func (s *Secrets) covers(file state) bool {
 	margin := clockTick
-	if file.changed%int64(time.Second) == 0 { // the file system has whole seconds
+	if file.changed%int64(time.Second) == 0 { // the file system's timestamps have a resolution of seconds
 		margin = quiet
 	}
 	return file.changed+int64(margin) < s.scanned.Load()

@@ -42,7 +42,7 @@ func (s *memorySender) memoryFile() int {
 func (s *memorySender) Drained() {
 	for !s.rc.Congested() {
 		n := s.send(min(s.left, s.rc.Room()))
-		if n == 0 { // The server calls Drained or Left later.
+		if n == 0 { // The server calls Drained or Disconnected later.
 			return
 		}
 		s.offset, s.left = s.offset+n, s.left-n

@@ -52,7 +52,7 @@ func (h *Handler) cached(key []byte) *cacheEntry {
 	switch k := h.memory.find(h, key); {
 	case k == nil:
 	case k.claimRefresh():
-		if k.size <= maxWhole { // The loop may serve this request from the page cache, and then nothing would replace k.
+		if k.size <= maxWhole { // Evict k now: a small file may be served from the page cache, which would not refresh k.
 			h.memory.drop(k)
 		}
 	case k.trail.holds():
@@ -105,7 +105,7 @@ func (h *Handler) serve(rc loophttp.RequestContext, f *file, content []byte, k *
 	return nil
 }
 
-// A response holds the status and header fields to write after Visit has returned.
+// A response holds the status and header fields to write after [Handler.Serve] has returned.
 type response struct {
 	status int
 	fields []http1.Field

@@ -14,8 +14,9 @@ import (
 	"github.com/kzfast/kzfast/internal/util/buffers"
 )
 
-// Reproducible builds give every version of a file the same time, so size and time do not identify it. Inode and change time
-// would, but they differ between members. So the entity tag has a checksum of the content.
+// Reproducible builds give every version of a file the same modification time, so size and time do not identify a
+// version. Inode and ctime would, but they differ between cluster members. The ETag therefore includes a checksum of
+// the content.
 
 // maxSummed is the size in bytes of the largest file whose checksum covers all of it. That of a larger one covers both ends.
 const maxSummed = 16 << 20

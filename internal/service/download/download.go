@@ -79,7 +79,7 @@ func (d *Download) Drained() {
 			rc.End()
 			return
 		case room == 0:
-			d.bounce = nil // a slow client holds no more than its queue
+			d.bounce = nil // free the read buffer while waiting for a slow client
 			return
 		case budget <= 0:
 			d.yield()
@@ -94,7 +94,7 @@ func (d *Download) Drained() {
 			if err != nil {
 				d.abort()
 			}
-			if n == 0 { // the socket is full or has failed: Drained or Left will be called
+			if n == 0 { // the socket is full or has failed: Drained or Disconnected will be called
 				return
 			}
 			d.offset, d.left, budget = d.offset+n, d.left-n, budget-n
@@ -178,7 +178,7 @@ func (d *Download) read(loop session.Loop, n int64) {
 	if d.bounce == nil {
 		d.bounce = make([]byte, pieceBytes)
 	}
-	read, _ := d.file.ReadAt(d.bounce[:n], d.offset) // the next read repeats an error
+	read, _ := d.file.ReadAt(d.bounce[:n], d.offset) // an error recurs in the next read, which then returns 0 bytes
 	loop.Post(func() {
 		switch {
 		case d.req == nil:
@@ -199,7 +199,8 @@ func (d *Download) abort() {
 	rc.Cut()
 }
 
-// OutlastsHalfClose implements [loophttp.RequestHandler]. A client that is gone altogether answers the next write with a reset.
+// OutlastsHalfClose reports true, so the download continues after the client's FIN. A client that has really
+// disconnected responds to the next write with a reset.
 func (d *Download) OutlastsHalfClose() bool { return true }
 
 // Disconnected implements [loophttp.RequestHandler]. It may also be called in place of Start.

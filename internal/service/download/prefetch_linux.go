@@ -7,7 +7,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// devNull is -1 if /dev/null cannot be opened.
+// devNull returns a file descriptor for writing to /dev/null, or -1 if it cannot be opened.
 var devNull = sync.OnceValue(func() int {
 	fd, _ := unix.Open(os.DevNull, unix.O_WRONLY|unix.O_CLOEXEC, 0)
 	return fd

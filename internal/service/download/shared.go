@@ -60,7 +60,7 @@ func (s *Shared) prefetch(f *os.File, offset, n int64) extent {
 	switch known := s.prefetched.Load(); {
 	case known.isFresh() && e.from <= known.to && known.from <= e.to:
 		s.prefetched.Store(&extent{min(known.from, e.from), max(known.to, e.to), known.at})
-	case !known.isFresh() || e.from < known.from: // most downloads begin at the front
+	case !known.isFresh() || e.from < known.from: // prefer the earlier range, since most downloads start at offset 0
 		s.prefetched.Store(&e)
 	}
 	return e

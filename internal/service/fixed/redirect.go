@@ -33,15 +33,15 @@ type RedirectOptions struct {
 	KeepPath bool
 	Accept   string
 
-	// Host is the host of the accept URI. If both it and the host of Location are wildcards, the labels that it matches
-	// in a request replace the asterisk in Location. If the host of Location is only an asterisk, the request's host
-	// replaces it.
+	// Host is the host of the accept URI. If Host and the host of Location are both wildcards, the asterisk in Location
+	// is replaced by the labels that the asterisk in Host matched. If the host of Location is only an asterisk, it is
+	// replaced by the request's whole host.
 	Host string
 
-	// Status is 300 to 399.
+	// Status is the HTTP status code of the redirect, from 300 to 399.
 	Status int
 
-	// CacheControl is sent as it is; "" = no such header.
+	// CacheControl is the value of the Cache-Control header, or "" to omit the header.
 	CacheControl string
 }
 
@@ -141,7 +141,7 @@ func (h *Redirect) Serve(rc loophttp.RequestContext) loophttp.RequestHandler {
 	return nil
 }
 
-// ServeHTTP redirects a request that has a body. Visit handles all others directly.
+// ServeHTTP redirects a request that has a body. [Redirect.Serve] handles all other requests on the event loop.
 func (h *Redirect) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	to := h.location([]byte(r.Host), []byte(r.URL.RawPath), []byte(r.URL.RawQuery))
 	if to == nil {

@@ -22,8 +22,8 @@ type Response struct {
 	body   []byte
 }
 
-// NewResponse returns a Site that responds with status, from 200 to 599, and body, which it retains. An empty contentType omits
-// that header.
+// NewResponse returns a handler that responds with status, from 200 to 599, and body, which it retains. An empty
+// contentType omits the Content-Type header.
 func NewResponse(status int, contentType string, body []byte) *Response {
 	s := &Response{status: status, reason: http.StatusText(status), body: body}
 	if contentType != "" {

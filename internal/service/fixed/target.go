@@ -42,7 +42,7 @@ func (t *target) location(path, query []byte) []byte {
 	if !strings.HasSuffix(t.replaced, "/") {
 		below = bytes.TrimPrefix(below, []byte{'/'})
 	}
-	if t.base == "/" { // a second slash would begin a host
+	if t.base == "/" { // browsers would read a location that starts with "//" as a host name
 		below = bytes.TrimLeft(below, "/")
 	}
 	dst = append(appendEscaped(dst, below), t.query...)

@@ -24,7 +24,7 @@ import (
 	"github.com/kzfast/kzfast/internal/session/loophttp"
 )
 
-// Options configure a [Adapter].
+// Options configure an [Adapter].
 type Options struct {
 	// MaxConcurrent limits the requests that the handler serves at once; further requests wait. 0 is no limit.
 	MaxConcurrent int
@@ -48,7 +48,7 @@ type Adapter struct {
 	slots   *pacing.Semaphore // enforces MaxConcurrent; nil without a limit
 }
 
-// New returns a Site that serves requests with h.
+// New returns an Adapter that serves requests with h.
 func New(h http.Handler, o Options) *Adapter {
 	s := &Adapter{handler: h, options: o}
 	if o.MaxConcurrent > 0 {
@@ -62,7 +62,7 @@ func (s *Adapter) Serve(rc loophttp.RequestContext) loophttp.RequestHandler {
 	return s.ServeWithLayout(rc, s.options.Layout)
 }
 
-// ServeWithLayout is like Visit, but overrides [Options.Layout] for this response.
+// ServeWithLayout is like [Adapter.Serve], but overrides [Options.Layout] for this response.
 func (s *Adapter) ServeWithLayout(rc loophttp.RequestContext, layout http1.Layout) loophttp.RequestHandler {
 	c := newCall(s, rc)
 	c.layout = layout

@@ -18,7 +18,7 @@ import (
 // output to the client.
 type call struct {
 	loophttp.NopRequestHandler
-	// Set before the goroutine starts.
+	// The following fields are set before the handler's goroutine starts.
 	adapter    *Adapter
 	loop       session.Loop
 	client     Client
@@ -32,7 +32,7 @@ type call struct {
 	forwarding atomic.Bool // see BeginForwarding
 	backendErr error       // see BackendFailed; the loop reads it with the last part
 
-	// Owned by the loop.
+	// Only the event loop uses the following fields.
 	req     loophttp.RequestContext // nil once the request has ended
 	pending *part                   // the part that is waiting for the client to read, or nil
 }
@@ -81,7 +81,7 @@ func (c *call) run(r *http.Request) {
 		w.finish(cause != nil)
 		if cause != nil && cause != any(http.ErrAbortHandler) {
 			stack := debug.Stack()
-			c.loop.Post(func() { panic(fmt.Sprintf("%v, in the handler of %s:\n%s", cause, r.URL.Path, stack)) }) // the loop logs and counts it
+			c.loop.Post(func() { panic(fmt.Sprintf("%v, in the handler of %s:\n%s", cause, r.URL.Path, stack)) }) // the loop logs and counts the panic
 		}
 	}()
 	if slots := c.adapter.slots; slots != nil {

@@ -49,7 +49,7 @@ func (s *acceptHandler) beginBuffering(rc loophttp.RequestContext, r *http1.Requ
 	h, w := s.h, rc.Worker()
 	c := &connection{h: h, pool: h.poolOf(w), w: w, backend: &h.backends[0], lease: s.newLease(rc, false)}
 	c.begin(s, rc, rc, r)
-	if r.Expect100 { // collect sends the 100 Continue itself.
+	if r.Expect100 { // bufferBody sends the 100 Continue, so the backend must not send another.
 		r.DeleteHeader("Expect")
 	}
 	w.Out = s.appendRequest(w.Out[:0], c, r)
@@ -68,7 +68,7 @@ func (c *connection) bufferBody(p []byte, whole bool) {
 	}
 	b := c.buffer
 	b.push(p)
-	if b.Complete = whole; !b.Collecting { // These bytes were already read when the client was paused.
+	if b.Complete = whole; !b.Collecting { // Collecting has ended; these bytes were read before the pause took effect.
 		return
 	}
 	b.measure(p)

@@ -49,7 +49,7 @@ type socket struct {
 // An exchange is the state of one request and its response.
 type exchange struct {
 	requester   loophttp.Requester      // requester is the request in flight, or nil while the connection is idle.
-	rc          loophttp.RequestContext // This is v for a client's request, and nil for a subrequest, which has no body or backpressure.
+	rc          loophttp.RequestContext // rc is the requester for a client's request, and nil for a subrequest, which has no body or backpressure.
 	handler     *acceptHandler
 	host        []byte // host is the authority in the client's request.
 	public      []byte // public is the client's host if it was forwarded to the backend, and otherwise empty.
@@ -212,7 +212,7 @@ func (c *connection) forwardResponse(r *http1.Response, in []byte) {
 	}
 	c.dechunk = c.req.http10 && r.Chunked
 	c.keepAlive = r.Minor > 0 && !r.HasToken("Connection", "close") && !r.HasToken("Proxy-Connection", "close") && !c.h.o.NoKeepAlive && c.redirect == nil
-	c.keepAlive = c.keepAlive && (r.Status != 204 || !r.Chunked && r.ContentLength <= 0) // A 204 that announces a body may be followed by one.
+	c.keepAlive = c.keepAlive && (r.Status != 204 || !r.Chunked && r.ContentLength <= 0) // A 204 that announces a body may really send one, which would corrupt the next response.
 	c.idleTimeout, c.announced = c.h.idleTimeoutOf(r)
 	// The rest of the request body is not forwarded after an error or a redirect, or if the client still waits for 100
 	// Continue. A gRPC call ends with its response.

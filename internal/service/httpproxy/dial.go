@@ -221,8 +221,8 @@ func (c *connection) CanRetry() bool {
 	return c.requester == nil || !c.req.noRetry && !c.responding && c.mayResend()
 }
 
-// mayResend reports whether a request that got no response may be sent again. The server counts such retries, while c
-// counts the retries for a status, so one request never gets both kinds.
+// mayResend reports whether a request that got no response may be sent again. A request that was already retried
+// because of a response status is not, since the two kinds of retry are counted separately and must not add up.
 func (c *connection) mayResend() bool {
 	return c.req.resends == 0 && c.h.upstreams.MayResend(c.requester.IsRetry())
 }
@@ -244,9 +244,9 @@ func (c *connection) retryElsewhere(status int) bool {
 	return true
 }
 
-// retry serves a request again that got no response, if that is safe, and reports whether it did. If the connection was
-// reused, the same endpoint may get the request, because a server may close an idle connection at any time. Otherwise
-// another endpoint gets it, except that a sticky client stays until its endpoint refuses connections.
+// retry resends a request that got no response, if that is safe, and reports whether it did. After a failure on a
+// reused connection, the same endpoint may get the request, because a server may close an idle connection at any time.
+// Otherwise another endpoint gets it, except that a sticky client stays until its endpoint refuses connections.
 func (c *connection) retry() bool {
 	if !c.mayResend() {
 		return false

@@ -19,8 +19,9 @@ func (s *acceptHandler) forwards(name []byte) bool {
 	return true
 }
 
-// checksHosts reports whether the forwarded hosts in r must be among those of the service. Otherwise the gateway takes no part
-// in forwarding headers: they are from a proxy that it has not been told of, and pass unchanged as use-forwarded promises.
+// checksHosts reports whether the hosts in the Forwarded and X-Forwarded-Host headers of r must be among the service's
+// own hosts. There is no check if the gateway neither writes nor trusts these headers, because they may then come from
+// a proxy that the configuration does not mention.
 func (s *acceptHandler) checksHosts(r *http1.Request) bool {
 	o := &s.h.o
 	return !o.Hosts.Any && (o.Forwarded == mode.Inject || o.BehindProxies || s.relayed(r))

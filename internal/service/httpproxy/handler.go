@@ -92,18 +92,17 @@ type Options struct {
 	LocationMappings []Mapping
 	LocationPaths    mode.LocationPaths
 
-	// RewriteCookieDomain and RewriteCookiePath change the attributes of
-	// Set-Cookie by the first mapping that fits; a domain must be equal to From,
-	// a path must begin with it at a segment boundary, and an empty To removes
-	// the attribute. When none fits, the back end's host and path become those
-	// of the accept URI.
+	// RewriteCookieDomain and RewriteCookiePath change the attributes of Set-Cookie by the first mapping that matches.
+	// A domain must equal From, a path must begin with From at a segment boundary, and an empty To removes the
+	// attribute. If no mapping matches, the backend's host and path are replaced by those of the accept URI.
 	RewriteCookieDomain  bool
 	CookieDomainMappings []Mapping
 	RewriteCookiePath    bool
 	CookiePathMappings   []Mapping
 
-	// Redirects is how many redirects the proxy follows for one request; with 0, the client gets them all. Elsewhere
-	// resolves the URL to which the server at from has redirected, and calls then with the result on the loop of w.
+	// Redirects is how many redirects the proxy follows for one request; with 0, all are passed to the client.
+	// ResolveRedirect resolves the URL to which the server at from has redirected, and passes the result to the
+	// function then on the loop of w.
 	Redirects       int
 	ResolveRedirect func(w *session.Worker, from netip.AddrPort, to *url.URL, then func(addrs []netip.AddrPort, path session.Path, err error))
 
@@ -111,15 +110,15 @@ type Options struct {
 	// a lack of local resources such as ports or file descriptors 503, and other failures 502.
 	CompatErrors bool
 
-	// NoKeepAlive opens a back-end connection per request and says
-	// "Connection: close" on it (http.keepalive=disabled).
+	// NoKeepAlive opens a backend connection for each request, and sends "Connection: close" (http.keepalive=disabled).
 	NoKeepAlive bool
 	// KeepAliveTimeout is how long an idle backend connection stays open. It must be shorter than the backend's own
 	// timeout, or a request that cannot be retried may fail.
 	KeepAliveTimeout time.Duration
 	// MaxAge is how long after its dial a pooled connection may get a request; 0 is no limit.
 	MaxAge time.Duration
-	// KeepAliveConnections limits the idle connections of all loops together; 0 leaves that to Resources.
+	// KeepAliveConnections limits the idle connections of all loops together. With 0, only the process-wide limit
+	// applies.
 	KeepAliveConnections int
 	// KeepAlivePerAddress limits the connections to one endpoint that stay idle for a second or more; 0 is no limit.
 	KeepAlivePerAddress int

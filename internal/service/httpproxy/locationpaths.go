@@ -66,11 +66,13 @@ func (rw *rewriter) isBackendPath(path string, namesPublicHost bool, a *accept, 
 	switch {
 	case rw.locationPaths != mode.AutoPaths:
 		return rw.locationPaths == mode.BackendPaths
-	case a.root != a.path || rw.root != rw.base: // Every release that accepts paths without a trailing slash maps them.
+	case a.root != a.path || rw.root != rw.base: // For compatibility, always map the path if the accept or connect path has no trailing slash.
 		return true
 	case isBelow && hints.isTwin(subpath):
 		return true
 	}
-	// A connect path other than / identifies the backend's paths, unless it restores what a proxy has stripped.
+	// Map a Location that names the public host, unless a proxy in front may serve that path itself. Behind a proxy,
+	// only a connect path other than "/" shows that the path is the backend's, and only if the proxy stripped no
+	// prefix.
 	return namesPublicHost && (!hints.Proxied || rw.base != "/" && !hints.Prefixed)
 }

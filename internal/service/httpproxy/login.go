@@ -23,7 +23,7 @@ func (c *connection) writeRequest(p []byte) {
 func (c *connection) makePrivate() {
 	c.private = &privateConn{c: c}
 	c.requester.Attach(c.private)
-	c.private.hasClient = c.requester.Attached() == c.private // The stream of a disconnected client has no connection to attach to.
+	c.private.hasClient = c.requester.Attached() == c.private // Attach has no effect if the client has already disconnected.
 }
 
 // isIdle reports whether the private socket is still open and has no request in flight. It is false after a redial,

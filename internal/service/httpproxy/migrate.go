@@ -66,7 +66,7 @@ func (h *Handler) MigrateClaim(claim session.Claim) {
 // Placement implements [session.Claim].
 func (t *upgradeClaim) Placement() session.Placement {
 	r := t.lease.Request()
-	if r.NewSession { // The pin belongs to an earlier session.
+	if r.NewSession { // The sticky pin in the request is left over from an earlier session.
 		r.Pin = 0
 	}
 	return session.Placement{Backend: t.lease.URI(), HashKey: r.Key, Pin: r.Pin, RelayedTo: t.lease.RelayedTo()}

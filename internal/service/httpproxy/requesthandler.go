@@ -112,5 +112,5 @@ func (c *connection) ReadSize(most int) int {
 }
 
 // PromiseSlot reports whether ending this request would unblock a client that waits at the backend's connection limit.
-// It is used for streams whose own clients are disconnected.
+// It is called for a streamed response that is kept open although its own client has disconnected.
 func (c requestHandler) PromiseSlot() bool { return c.lease.PromiseSlot() }

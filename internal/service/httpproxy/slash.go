@@ -46,7 +46,7 @@ func (s *acceptHandler) watchRoot(c *connection, status int, fields []http1.Fiel
 			a.dropsSlash.Store(false)
 		}
 	case http.StatusMovedPermanently, http.StatusFound, http.StatusTemporaryRedirect, http.StatusPermanentRedirect:
-		if c.req.noRetry && status < http.StatusTemporaryRedirect { // A POST is followed with a GET, so this is not a loop.
+		if c.req.noRetry && status < http.StatusTemporaryRedirect { // After a 301 or 302, clients turn a POST into a GET, so this is no redirect loop.
 			return
 		}
 		location, _ := http1.Find(fields, "Location")

@@ -35,8 +35,8 @@ type RequestSnapshot struct {
 	NewSession bool
 
 	Reused, Sent, Stalled bool
-	// Own is set if NTLM or Negotiate ties the connection to one client. Releases up to 1.6.0 also need it for an
-	// unsent request that will do so.
+	// Own is set if NTLM or Negotiate ties the connection to one client. It is also set for an unsent request that uses
+	// one of these schemes, because releases up to 1.6.0 rely on that when they read the snapshot.
 	Own bool
 
 	Host      []byte

@@ -6,18 +6,20 @@ import (
 	"github.com/kzfast/kzfast/wsproto"
 )
 
-// A byteStream is the state of a pair whose client speaks TCP, to this gateway or to one in front of it. Such a stream
-// has no message boundaries, so the gateway cannot know what its peers are doing. It follows three rules instead:
+// A byteStream is the state of a proxied session whose client speaks raw TCP, either to this gateway or to another
+// gateway in front of it. Such a stream has no message boundaries, so the gateway cannot tell whether it is complete.
+// It follows three rules:
 //
-//  1. What a peer did is passed on in order: its bytes, then its FIN or its reset.
-//  2. Once a write has failed, the writer is reset; see [session.PassFailure].
-//  3. A drain ends both directions together, and never lets a cut look complete; see [byteStream.Cut].
+//  1. Each peer's bytes are forwarded in order, followed by its FIN or its reset.
+//  2. If a write fails, the peer that sent the data is reset; see [session.PassFailure].
+//  3. A drain ends both directions together, and a truncated stream never looks complete; see [byteStream.Cut].
 type byteStream struct {
 	p        *pair
 	traffic  trafficMeter
 	shutdown tlsShutdown
-	// closeEndsRequest says that the client has closed during a transfer, or right after its last bytes as "nc -N" does.
-	// The rest may be queued at another gateway, and the reply may take long. A client that closes later has probably died.
+	// closeEndsRequest is set if the client closed during a transfer, or right after its last bytes as "nc -N" does.
+	// Such a close only marks the end of a request, and the client may wait long for the reply. A client that closes
+	// later has probably died.
 	closeEndsRequest bool
 	// isBackendGateway says that the backend has named itself a gateway in its WebSocket handshake.
 	isBackendGateway bool
@@ -109,7 +111,8 @@ func (s *byteStream) passBackendEnd(backend session.Dialed, frame closeFrame) {
 	switch client := s.p.client; {
 	case !s.isOpen():
 	case !isBytes(client) && client.IsClosing() && s.isTransferring():
-		// The outer gateway has the backend's Close frame, and would let its client finish an upload that nobody reads.
+		// Reset the connection to the outer gateway. It has already received the backend's Close frame, and would
+		// otherwise let its client finish an upload that nobody reads.
 		if t := client.Connection(); t != nil {
 			t.CloseWithReset()
 		}
@@ -136,8 +139,8 @@ func (s *byteStream) Cut(code wsproto.Code, reason string) bool {
 		session.MarkIncomplete(p.client)
 		frame = resetFrame
 	}
-	// The rest of an upload must not complete a request whose client is told of a failure. A client that has closed may
-	// never learn of one, so its bytes are delivered.
+	// Discard the queued part of an upload, so that the backend does not complete a request that the client sees fail.
+	// If the client has already closed, it may never see the failure, so its bytes are delivered.
 	if s.hasBackend() && p.backend.HasBacklog() && !p.hasClientClosed() {
 		p.backend.Abort()
 	}
@@ -171,7 +174,7 @@ func (s *byteStream) endBoth(frame closeFrame) {
 
 func (s *byteStream) endWebSocket(side session.Channel, frame closeFrame) {
 	switch {
-	case frame == resetFrame, side.IsClosing() && s.isBackendRelay: // A gateway that was already sent a Close frame cannot get another.
+	case frame == resetFrame, side.IsClosing() && s.isBackendRelay: // A second Close frame cannot be sent, so reset a relay that is already closing.
 		s.resetWebSocket(side)
 	case s.isGateway(side) && !frame.isCut():
 		side.Close(wsproto.CodeGoingAway, frame.reason)

@@ -71,7 +71,8 @@ func (s *Service) clientRequestOf(client netip.AddrPort, r *session.Request) (q 
 		q.login = &login
 	}
 	if edit.NeedsSource() && !edit.TrustsSender(headers.Source{Addr: q.addr, Received: r.Fields}) {
-		// This is decided on the original header, because q.fields no longer show whether a proxy has relayed the request.
+		// Remove an untrusted sender's client IP and prefix headers now. Trust cannot be judged later, because q.fields
+		// no longer shows whether the request was relayed.
 		q.fields = slices.DeleteFunc(q.fields, func(f http1.Field) bool { return edit.IsSource(f.Name) })
 	}
 	return q
@@ -147,8 +148,8 @@ func (f *Forwarding) stripGatewayParams(query []byte) string {
 	return strings.Join(kept, "&")
 }
 
-// ownParams are the query parameters of kzfast's own clients, which are stripped even with NoConventions. A balancer
-// of release 1.7.0 adds .kmoving.
+// ownParams are the query parameters that kzfast's clients and balancers address to the gateway. They are stripped even
+// with NoConventions. Only balancers of release 1.7.0 send .kmoving.
 var ownParams = []string{".kl", ".kh", ".kmove", ".kmoving", ".kback", ".kpos", ".kresume"}
 
 // ownFields are the header fields of a handshake that does not forward the client's request.

@@ -10,7 +10,8 @@ import (
 	"github.com/kzfast/kzfast/wsproto"
 )
 
-// This file says what the end of one side means to the other: a confirmation that its messages have arrived, or a failure.
+// This file interprets how one side of a proxied session ended: as a confirmation that the other side's messages
+// arrived, or as a failure.
 
 // A closeFrame is the close code and reason with which a side has ended. Protocols without Close frames, such as TCP, use
 // the nearest code.
@@ -75,8 +76,8 @@ func reportsFailure(backend session.Channel, frame closeFrame) bool {
 	return outcomes.IsServerFault(uint16(frame.code))
 }
 
-// reportFailure tells a gateway in front of this one that the Close frame which follows stands for a failure.
-// The same frame also reports a TCP backend's FIN.
+// reportFailure tells a client that is itself a gateway that the next Close frame means a backend failure. Without this
+// notice, that gateway would take [backendLostFrame] for a TCP backend's orderly FIN.
 func (t *teardown) reportFailure(frame closeFrame) {
 	if p := t.p; p.isGateway && frame == backendLostFrame {
 		websocket.ReportFailure(p.client)
@@ -94,7 +95,7 @@ func (t *teardown) markForced(client session.Channel, frame closeFrame) closeFra
 	case frame.code == wsproto.CodeNormal && isForced && t.down.state == open:
 		frame.code = wsproto.CodeGoingAway
 	case frame == normalFrame && session.IsKicked(client) && client.IsIncomplete():
-		frame.reason = session.KickReason // The client has left it out of its answer, but the next gateway needs it.
+		frame.reason = session.KickReason // The client did not echo the reason, but a gateway behind this one needs it.
 	}
 	return frame
 }

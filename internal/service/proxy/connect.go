@@ -30,8 +30,9 @@ const (
 
 func (p *pair) isConnected() bool { return p.state == stateConnected }
 
-// requestOf returns what the pool needs to choose a backend for a client. A client without a session goes to the least
-// busy backend only if that backend is known to start one. Otherwise it is hashed by its address.
+// requestOf returns what the pool needs to choose a backend for a client. A client without a sticky session goes to the
+// least busy backend only if the handshake is known to start such a session. Otherwise the backend is chosen by a hash
+// of the client's address.
 func (s *Service) requestOf(client netip.Addr, req *session.Request) (r upstream.Request) {
 	r = s.upstreams.RequestOf(client, req)
 	r.NewSession = r.NewSession && (s.followsHTTPProxy() || s.o.Upstream.Sticky.IsSetIn101)
@@ -123,7 +124,8 @@ func (p caller) MayRetry(err error) bool {
 	case !p.mayResend():
 		p.attempt().Continue(err)
 	case f != nil && clock()-f.waitingSince >= p.s.o.Wait:
-		// Endpoints that recover between attempts keep the client out of the queue, which would enforce the deadline.
+		// Enforce the wait limit here too: if endpoints keep recovering between attempts, the client never enters the
+		// queue, which normally enforces it.
 		p.attempt().Continue(err)
 	default:
 		return true
@@ -225,7 +227,7 @@ func (p *pair) onDialError(err error) {
 	case p.forwardsRequest():
 		p.countResponse(rejected.Status)
 		p.attempt().Fail(upstream.ClientRejected, err)
-	default: // The backend has rejected a request that the client had no part in, so the operator has to know.
+	default: // The rejected handshake was the gateway's own, not the client's, so report it to the operator.
 		p.lease.Endpoint().Refused(err)
 		p.attempt().Fail(upstream.ClientRejected, err)
 	}

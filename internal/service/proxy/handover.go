@@ -102,8 +102,8 @@ func (p *pair) tryHandover(code wsproto.Code, reason []byte, cause error) bool {
 		return false
 	}
 	info := parseCloseInfo(code, reason, cause)
-	// Once the client has left, all that matters is messages that the backend says it has not processed. A Close frame
-	// with the client's own code is its echo (RFC 6455 §5.5.1).
+	// If the client has left, hand over only to deliver messages that the backend reports as unprocessed. A Close frame
+	// with the client's own code is just an echo (RFC 6455 §5.5.1), and reports nothing.
 	hasLeft := p.client == nil || p.hasClientClosed()
 	if hasLeft {
 		isEcho := code == p.teardown().up.frame.code

@@ -15,8 +15,8 @@ import (
 	"github.com/kzfast/kzfast/wsproto"
 )
 
-// A HTTPProxy is an HTTP reverse proxy (http.proxy) that delegates its WebSocket upgrades to a [Service]. Both share one
-// backend pool, which the Site starts, stops and activates.
+// An HTTPProxy is an HTTP reverse proxy (http.proxy) that delegates its WebSocket upgrades to a [Service]. Both share
+// one backend pool, which the HTTP proxy starts, stops and activates.
 type HTTPProxy interface {
 	Pool() *upstream.Pool
 	// RequestFields returns the header fields that the HTTP proxy would send to a backend for the handshake r.

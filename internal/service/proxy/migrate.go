@@ -92,8 +92,8 @@ func (p *pair) reject(code wsproto.Code, status int) {
 	p.closeClient(code, "")
 }
 
-// updatePreamble adds or drops the connection preamble after a reload has toggled [Options.Preamble]. It reports false if Head
-// refuses the client. ch is nil for a client that is still in its handshake, or has left.
+// updatePreamble adds or drops the connection preamble after a reload has toggled [Options.Preamble]. It reports false
+// if that function refuses the client. ch is nil for a client that is still in its handshake, or has left.
 func (p *pair) updatePreamble(ch session.Channel) bool {
 	switch {
 	case p.s.o.Preamble == nil:

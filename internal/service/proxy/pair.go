@@ -42,7 +42,7 @@ type pair struct {
 	isUnvouched bool // Another member relays the client without vouching for its address. Only a balanced service sets it.
 
 	ticket  outcomes.Ticket // ticket is used to report whether the session has started successfully.
-	earlyAt uint32          // earlyAt is when client data was last buffered, by [clockMillis]; see silence for its second use.
+	earlyAt uint32          // earlyAt is when client data was last buffered or, after hasGivenUp, when the backend first replied; see [clockMillis].
 }
 
 // Pair returns p, which identifies this receiver as one that proxies to a backend.
@@ -91,8 +91,8 @@ func (p *pair) Connected(session.Channel) {
 	}
 }
 
-// passDeflated lets the client's compressed messages reach the backend as they are. Those that a handover may replay are
-// inflated, because the next backend might not agree to compression.
+// passDeflated lets the client's compressed messages reach the backend without being inflated. It does nothing if
+// handovers are on, because messages may then be replayed to a backend that does not support compression.
 func (p *pair) passDeflated(client session.Channel) {
 	if p.handover == nil {
 		websocket.PassDeflated(client, p.backend)
@@ -130,7 +130,7 @@ func (p *pair) Frame(ch session.Channel, f *wsproto.Frame) {
 	if p.hasWaited && p.isConnected() {
 		p.noteReply()
 	}
-	if p.client == nil || !p.isConnected() { // An aborted backend still delivers the rest of its read.
+	if p.client == nil || !p.isConnected() { // Drop frames that were already read when the session was aborted.
 		return
 	}
 	if p.handover != nil {
@@ -141,7 +141,7 @@ func (p *pair) Frame(ch session.Channel, f *wsproto.Frame) {
 }
 
 func (p *pair) pauseBackendIfCongested() {
-	if !p.backendPaused && p.client != nil && p.client.Congested() { // The end of a frame may have completed the closing handshake.
+	if !p.backendPaused && p.client != nil && p.client.Congested() { // Forwarding the frame may have completed a close, which clears p.client.
 		p.backendPaused = true
 		p.backend.Pause()
 	}
@@ -321,7 +321,7 @@ func (p *pair) Forwarded(from session.Channel) {
 	}
 }
 
-// closeCode returns the close code to send to one side after the other has ended with code. p.near must still be set.
+// closeCode returns the close code to send to one side after the other has ended with code. p.client must still be set.
 func (p *pair) closeCode(code wsproto.Code) wsproto.Code {
 	staysEmpty := code == wsproto.CodeNoStatus && p.s.o.ForwardEmptyClose && p.hasControlFrames()
 	if code.Sendable() || staysEmpty {

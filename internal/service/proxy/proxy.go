@@ -33,7 +33,8 @@ type Target struct {
 	Dial  func(ctx context.Context, to session.DialInfo) (net.Conn, error)
 	Probe upstream.ProbeFunc
 	// HTTP is the URL of an HTTP backend, which serves only HTTP requests, and is nil for other backends. Each request
-	// follows at most Redirects redirects. Elsewhere dials the other hosts to which they lead, with TLS if secure is set.
+	// follows at most Redirects redirects. DialRedirect connects to the other hosts that redirects name, with TLS if
+	// secure is set.
 	HTTP         *url.URL
 	Redirects    int
 	DialRedirect func(ctx context.Context, address string, secure bool) (net.Conn, error)
@@ -43,16 +44,16 @@ type Target struct {
 type Options struct {
 	Targets []Target // Targets must have at least one backend.
 	State   *State   // State survives reloads. If it is nil, New creates one for a single event loop.
-	// Workers returns the workers of all loops. Only the strategy Prepared needs it.
+	// Workers returns the workers of all event loops. It is needed only if backend connections are opened in advance.
 	Workers func() []*session.Worker
 	// MaxPending is the size in bytes of one side's send queue above which reading from the other side is paused.
 	MaxPending int
 	// MaxMessage is the size in bytes of the largest message that clients may send.
 	MaxMessage int
-	// Preamble, if set, returns a preamble such as a PROXY protocol header, which is sent to the backend before TLS. A nil
-	// result refuses the client. Head cannot be combined with the strategy Prepared.
+	// Preamble, if set, returns a preamble such as a PROXY protocol header, which is sent to the backend before TLS. A
+	// nil result refuses the client. Preamble cannot be combined with connections that are opened in advance.
 	Preamble func(client netip.AddrPort, o *session.Request) []byte
-	// RequestPreamble is like Head, but returns the preamble for the HTTP request with the given context.
+	// RequestPreamble is like Preamble, but returns the preamble for the HTTP request with the given context.
 	RequestPreamble func(context.Context) []byte
 	// Forwarding selects what a WebSocket backend gets of the client's request.
 	Forwarding Forwarding

@@ -53,7 +53,7 @@ func (p *pair) silence() time.Duration {
 // noteClosed tells the queue that a waiting client has given up. A close right after the client's last data does not
 // count, because it merely marks the end of an upload.
 func (p *pair) noteClosed() {
-	if p.awaitsReset() { // Writing the reply has run into the client's reset.
+	if p.awaitsReset() { // The client has reset the connection, so the backend's reply was wasted.
 		p.lease.Admission().RecordWastedReply()
 	}
 	if p.early != nil && p.isQueuedStream() && !p.hasGivenUp && p.silence() >= pacing.MaxQueueDelay {
@@ -61,8 +61,9 @@ func (p *pair) noteClosed() {
 	}
 }
 
-// noteReply handles the backend's first data for a client that was queued. If the client has sent a FIN, this reply
-// shows what it meant: a half-closed client acknowledges it, and one that has left responds with a reset.
+// noteReply handles the backend's first data for a client that was queued. If the client has sent a FIN, its reaction
+// to this data shows whether it is still there: a half-closed client acknowledges the data, and a disconnected client
+// responds with a reset.
 func (p *pair) noteReply() {
 	backend := streamOf(p.backend)
 	p.hasWaited, p.hasGivenUp = false, p.hasGivenUp && backend != nil

@@ -22,7 +22,7 @@ const sweepInterval = 10 * time.Second
 
 // add records f. The buffer keeps at least the last limit bytes, and at most twice as many.
 func (b *replayBuffer) add(f *wsproto.Frame, limit int) {
-	if len(f.Data) > 2*limit { // Copying it would leave the buffer with that capacity.
+	if len(f.Data) > 2*limit { // Do not copy an oversized frame, which would enlarge the buffer permanently.
 		b.Skip(f)
 		return
 	}

@@ -106,8 +106,8 @@ func (p *pair) snapshot(pass session.Passage) (k PairSnapshot, ok bool) {
 	}
 	isAborted := k.Closing && p.end.up.state != delivered
 	if isAborted || !p.isConnected() {
-		// There is no backend connection to save. One whose client closed cleanly is saved below, since that backend may still be
-		// processing messages.
+		// There is no backend connection to save. A connection whose client closed cleanly does not count as aborted,
+		// and is saved below, since its backend may still be processing messages.
 		if p.handover != nil && p.handover.moved && !k.Closing {
 			k.Far = noConnection
 		}
@@ -183,7 +183,7 @@ func (s *Service) restorePair(w *session.Worker, k *PairSnapshot) *pair {
 		p.handshake = &handshake{clientRequest: q.clientRequest()}
 	}
 	if s.o.Handover != mode.NoHandover && k.Trip != nil {
-		// If the snapshot lacks k.Trip, the number of messages sent is unknown, so the client cannot move to another backend.
+		// Enable handovers only if the snapshot has their state. Without it, the number of messages sent is unknown.
 		p.handover = k.Trip.restore(s)
 		if p.handover.Len() > 0 {
 			p.listForSweep()

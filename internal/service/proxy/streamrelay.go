@@ -89,7 +89,7 @@ func (s *byteStream) forwardBackendClose(frame closeFrame) bool {
 		s.endBoth(frame)
 	case reportsFailure(p.backend, frame):
 		p.client.Close(wsproto.CodeAbnormal, "")
-	case s.isOuterEnd(): // The inner gateway has no backend left for further bytes.
+	case s.isOuterEnd(): // The inner gateway's backend has closed, so further client bytes cannot be delivered.
 		return false
 	default:
 		p.client.CloseWrite(frame.code, frame.reason)

@@ -37,8 +37,8 @@ func (s *byteStream) noteClientClose() {
 	}
 }
 
-// isTransferring reports whether a bulk transfer is in progress. Queued bytes count as one until transferPause after they
-// were last seen. s may be nil.
+// isTransferring reports whether a bulk transfer is in progress. Queued bytes count as a transfer until transferPause
+// after they were last seen. s may be nil.
 func (s *byteStream) isTransferring() bool {
 	if s == nil || !s.isOpen() {
 		return false
@@ -59,13 +59,13 @@ func (s *byteStream) hasBacklog() bool {
 	return s.hasBackend() && (p.backend.HasBacklog() || s.closeEndsRequest && s.isCloseUnanswered())
 }
 
-// awaitsReply reports whether the backend may be about to answer an upload, or a close.
+// awaitsReply reports whether the backend may be about to respond to the client's upload or close.
 func (s *byteStream) awaitsReply(now uint32) bool {
 	return s.traffic.awaitsReply(now) || s.isCloseUnanswered() && s.traffic.wasActiveWithin(replyTime, now)
 }
 
-// isCloseUnanswered reports whether the client's close crosses a WebSocket, and the backend has yet to answer it.
-// A half-close that follows no data has nothing to deliver, and needs no answer.
+// isCloseUnanswered reports whether the client's close was forwarded to a backend, one side is a WebSocket, and the
+// backend has yet to acknowledge the close. A half-close that follows no data needs no acknowledgment.
 func (s *byteStream) isCloseUnanswered() bool {
 	p := s.p
 	if !s.hasBackend() || !p.hasClientClosed() || p.passesFINs(p.backend) {

@@ -21,7 +21,8 @@ const (
 	oneWayTime = 500 * time.Millisecond
 	// requestEndTime is how soon a close must follow a request to be its end. It allows for one tick of the loop's clock.
 	requestEndTime = 200 * time.Millisecond
-	// idleTime is the silence after which a one-way stream is idle. After an upload it begins when replyTime has ended.
+	// idleTime is how long a one-way stream must be silent to count as idle. After an upload, the period starts only
+	// once replyTime has passed.
 	idleTime = 5 * time.Second
 )
 
