@@ -32,7 +32,7 @@ type Buffer = bytebufferpool.ByteBuffer
 
 const (
 	minShift = 6 // bytebufferpool's smallest size, a cache line
-	// Above 4 MiB, rounding up would waste more than an allocation costs.
+	// maxShift makes 4 MiB the largest pooled size. Above that, rounding up to a power of two wastes too much memory.
 	maxShift = 22
 
 	minSize = 1 << minShift
@@ -81,7 +81,7 @@ func Get(size int) *Buffer {
 	}
 	class := bits.Len(uint(max(size, minSize)-1)) - minShift
 	b := poolOf(class).Get()
-	if cap(b.B) != minSize<<class { // the pool was empty, and has guessed a size
+	if cap(b.B) != minSize<<class { // the pool was empty, and returned a new buffer of another capacity
 		b.B = make([]byte, 0, minSize<<class)
 	}
 	if checked.Enabled {
@@ -104,14 +104,15 @@ func Put(b *Buffer) {
 		hold(b, class)
 		return
 	}
-	// A pool calibrates itself by lengths, and discards by capacities. With both equal to its size, it keeps every buffer.
+	// bytebufferpool learns the usual length, and discards buffers with a larger capacity. Set both length and capacity
+	// to the size of the class, so that the pool keeps every buffer.
 	size := minSize << class
 	b.B = b.B[:size:size]
 	poolOf(class).Put(b)
 }
 
-// hold replaces the last step of [Put] in the checked build: it delays returning b. It picks the pool now, so that
-// [Quarantine] discards b with that pool.
+// hold is used by [Put] in builds with the tag "checked". It quarantines b for a while before returning it to its pool.
+// It picks the pool now, so that a later [Quarantine] discards b together with that pool.
 func hold(b *Buffer, class int) {
 	pool, size := poolOf(class), minSize<<class
 	checked.HoldBuffer(&b.B, func() {

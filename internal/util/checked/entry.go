@@ -13,12 +13,12 @@ type entry struct {
 	memory []byte // the struct, or the filled part of the buffer
 	size   int    // bytes that the entry keeps from the garbage collector
 
-	// Set for a buffer.
+	// The following fields are set only if the entry is a buffer.
 	slice   *[]byte
 	length  int // len(*slice) at the time of release
 	recycle func()
 
-	// Set for a struct.
+	// The following fields are set only if the entry is a struct.
 	kind     reflect.Type
 	snapshot []byte // nil while writes are allowed
 

@@ -6,11 +6,12 @@ import (
 )
 
 const (
-	// pattern is invalid in UTF-8, as a frame header and in an HTTP head. Its length is 3, because a repeated byte is common
-	// in tests, and masking turns that into a repetition of 4 bytes.
+	// pattern overwrites released memory. It is invalid as UTF-8, as a WebSocket frame header and in an HTTP head. It
+	// is 3 bytes long so that test data does not resemble it: tests often repeat one byte, which masking turns into a
+	// 4-byte cycle.
 	pattern = "\xfb\xc1\x1d"
-	// needle is long enough not to occur in random bytes: the chance is one in 18 million for each terabyte. Any 10 bytes of
-	// filled memory contain it.
+	// needle is the byte sequence that reveals released memory in output. Any 10 bytes of filled memory contain it,
+	// whereas a terabyte of random data contains it with a chance of only one in 18 million.
 	needle = pattern + pattern + "\xfb\xc1"
 
 	pattern4  = pattern + pattern + pattern + pattern

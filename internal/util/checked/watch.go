@@ -2,7 +2,8 @@ package checked
 
 import "time"
 
-// watchInterval is shorter than most end-to-end tests.
+// watchInterval is how often [Watch] checks the quarantines. It is short, so that checks run even during brief
+// end-to-end tests.
 const watchInterval = 100 * time.Millisecond
 
 // Watch verifies the quarantines periodically, and never returns. It is for a process that may be killed while most

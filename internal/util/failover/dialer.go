@@ -61,8 +61,9 @@ func (d *Dialer) connect(ctx context.Context, addr netip.AddrPort) (net.Conn, er
 	return cmp.Or(d.Resolver, resolver.Default).Dial(ctx, new(net.Dialer), "tcp", addr)
 }
 
-// DialContext is for [net/http.Transport], which does not pass on the request's deadline. An address that accepts a request
-// and does not respond also counts as silent.
+// DialContext is a dial function for [net/http.Transport]. It applies d.Timeout, because the transport does not pass on
+// the request's deadline. An address that accepts a request and never responds is tried last from then on, like one
+// that times out.
 func (d *Dialer) DialContext(ctx context.Context, _, server string) (c net.Conn, err error) {
 	ctx, cancel := runclock.WithTimeout(ctx, d.Timeout)
 	defer cancel()

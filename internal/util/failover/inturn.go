@@ -22,8 +22,8 @@ type Silent[K comparable] struct {
 const (
 	retryInterval = 30 * time.Second
 	minTimeout    = 2 * time.Second // lower bound for the timeout of one server
-	slowFailure   = time.Second     // faster failures are ignored
-	maxSilent     = 1024            // beyond it the set is cleared
+	slowFailure   = time.Second     // a server that fails faster than this keeps its position
+	maxSilent     = 1024            // the set of unresponsive servers is cleared when it exceeds this size
 )
 
 // Is reports whether k recently failed to respond. Once per retryInterval it returns false, so that one caller probes k.

@@ -2,8 +2,8 @@
 
 package fileutil
 
-// HasCapabilities reports whether the file at a path has any capability.
+// HasCapabilities always reports false, because only Linux has file capabilities.
 func HasCapabilities(string) bool { return false }
 
-// CopyCapabilities gives a file the capabilities of another.
+// CopyCapabilities does nothing, because only Linux has file capabilities.
 func CopyCapabilities(_, _ string) error { return nil }

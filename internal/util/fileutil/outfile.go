@@ -66,7 +66,7 @@ func WriteOutput(name string, text []byte, mode fs.FileMode, overwrite bool) err
 	}
 	name = target(name)
 	t, err := os.CreateTemp(filepath.Dir(name), "."+filepath.Base(name)+"-*")
-	if err != nil && info != nil { // the directory is not writable
+	if err != nil && info != nil { // the directory is not writable, so overwrite the file in place
 		return writeInPlace(name, info, text)
 	}
 	if err != nil {
@@ -83,7 +83,7 @@ func WriteOutput(name string, text []byte, mode fs.FileMode, overwrite bool) err
 		return err
 	}
 	err = os.Rename(t.Name(), name)
-	if err != nil && info != nil { // the file is a mount point
+	if err != nil && info != nil { // a mount point cannot be replaced, so overwrite it in place
 		return writeInPlace(name, info, text)
 	}
 	return err
@@ -105,7 +105,7 @@ func writeInPlace(name string, info fs.FileInfo, text []byte) error {
 
 // target resolves symbolic links, including one to a file that does not exist yet.
 func target(name string) string {
-	for range 40 { // the kernel's limit
+	for range 40 { // Linux follows at most 40 symbolic links
 		link, err := os.Readlink(name)
 		if err != nil {
 			break

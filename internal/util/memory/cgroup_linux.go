@@ -59,8 +59,8 @@ func (g groupV2) readUsed(r *reader, sockets int64) (int64, error) {
 // A groupV1 is the directory of a group of version 1, which counts socket buffers separately.
 type groupV1 string
 
-// Version 1 does not say how much of the kernel's memory is reclaimable. What exceeds these bounds
-// is taken to be cached inodes and dentries.
+// Upper bounds on the kernel memory that cannot be reclaimed, which cgroup v1 does not report. Kernel memory above
+// these bounds is assumed to be cached inodes and dentries, which can be reclaimed.
 const (
 	kernelBaseBytes   = 4 << 20
 	kernelSocketBytes = SocketBytes * 5 / 4

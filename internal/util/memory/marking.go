@@ -15,8 +15,9 @@ const (
 
 // AwaitCollection lets a running garbage collection finish before a TLS handshake starts.
 //
-// With few processors the collector takes its quarter of the CPU time in slices that grow with the age of the cycle, and an event
-// loop waits for a whole slice. Given the idle time as well, it finishes before the slices are long. The total work is the same.
+// With few processors, the collector takes its 25% of the CPU in time slices that grow as the cycle gets older, and an
+// event loop must wait out a whole slice. Delaying handshakes gives the collector idle time, so it finishes before its
+// slices get long. The total work is the same.
 func (p *Pacer) AwaitCollection() {
 	for p.marking.isWorthWaiting() {
 		time.Sleep(time.Millisecond)
@@ -58,7 +59,7 @@ func (w *markWatch) isWorthWaiting() bool {
 // observe takes the runtime's counters, and reports whether a mark phase younger than maxMarkWait is under way.
 func (w *markWatch) observe(cycles, pauses uint64, now time.Time) bool {
 	if cycles != w.cycles {
-		if !w.since.IsZero() { // the runtime counts a cycle's second pause a moment after the cycle
+		if !w.since.IsZero() { // count the cycle's second pause, which the runtime reports slightly late
 			pauses = max(pauses, w.pauses+2)
 		}
 		w.cycles, w.pauses, w.since = cycles, pauses, time.Time{}

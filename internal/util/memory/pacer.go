@@ -16,9 +16,10 @@ const (
 	stormWindow     = 500 * time.Millisecond
 	stormEnd        = 2 * time.Second
 
-	// In a storm the garbage may grow to stormPercent of the live heap, but no larger than stormGarbage bytes or
-	// a quarter of the room below the runtime's memory limit. More would save about 1% of a handshake, but the
-	// runtime keeps its bookkeeping for the peak heap: 100 bytes for each idle client at 400%.
+	// During a storm of TLS handshakes, garbage may grow to stormPercent of the live heap, but to no more than
+	// stormGarbage bytes or a quarter of the room below the runtime's memory limit. A higher value is not worthwhile:
+	// it saves about 1% of a handshake's time, and the runtime keeps its metadata for the peak heap, which at 400% is
+	// 100 bytes per idle client.
 	stormPercent = 200
 	stormGarbage = 256 << 20
 )

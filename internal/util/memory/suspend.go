@@ -26,8 +26,9 @@ func (p *Pacer) Suspend(allowance int64, sockets int) (resume func()) {
 	return p.suspend(allowance, usage.Free())
 }
 
-// SuspendAfter is [Pacer.Suspend] for a process without sockets, but begins only once threshold more bytes are allocated.
-// A collection that ends during a suspension makes the runtime keep its metadata in huge pages from then on, which costs 2 MiB.
+// SuspendAfter is like [Pacer.Suspend] for a process without sockets, but begins only once threshold more bytes are
+// allocated. The threshold spares small workloads a fixed cost: if a collection ends during a suspension, the runtime
+// moves its metadata to huge pages, which takes 2 MiB.
 func (p *Pacer) SuspendAfter(threshold, allowance int64) (resume func()) {
 	limit, done := allocated()+uint64(threshold), make(chan struct{})
 	var watcher sync.WaitGroup

@@ -40,7 +40,7 @@ func dump(kind uint16, request []byte, each func(entry []byte)) (isComplete bool
 	}
 	defer func() { _ = unix.Close(fd) }()
 	head := unix.NlMsghdr{Len: uint32(unix.SizeofNlMsghdr + len(request)), Type: kind, Flags: unix.NLM_F_REQUEST | unix.NLM_F_DUMP}
-	message, _ := binary.Append(nil, binary.NativeEndian, head) // its size is fixed
+	message, _ := binary.Append(nil, binary.NativeEndian, head) // cannot fail for a fixed-size struct
 	if err := unix.Sendto(fd, append(message, request...), 0, &unix.SockaddrNetlink{Family: unix.AF_NETLINK}); err != nil {
 		return false, os.NewSyscallError("netlink request", err)
 	}

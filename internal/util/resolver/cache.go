@@ -22,7 +22,7 @@ type Name struct {
 	settled     bool      // a lookup has finished, or an answer was restored from the previous process
 	lookupStart time.Time // when the latest lookup began
 	expires     time.Time
-	recheck     time.Time // the early expiry of any answer whose lookup began before this time; see [Resolver.Prepare]
+	recheck     time.Time // answers to lookups begun before this time expire at this time; see [Resolver.Prepare]
 	pending     *lookup
 	nextIndex   int // round-robin index of [Resolver.Next]
 

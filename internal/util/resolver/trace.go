@@ -85,7 +85,8 @@ func outcomeOf(h dnsmessage.Header, p *dnsmessage.Parser, kind dnsmessage.Type) 
 	case h.RCode != dnsmessage.RCodeSuccess:
 	case slices.ContainsFunc(answers, func(r dnsmessage.Resource) bool { return r.Header.Type == kind }):
 		return answered
-	// Otherwise it is only a referral, to TCP or to other servers.
+	// An empty response proves that the record is absent only if it is neither truncated nor a referral to other
+	// servers.
 	case !h.Truncated && (h.Authoritative || h.RecursionAvailable):
 		return denied
 	}
@@ -107,7 +108,7 @@ func (t *trace) correctError(host string, err error, sources []question) error {
 		if err != nil && !isNotFound(err) {
 			return err
 		}
-		// An answer under a later search domain would be that of another server.
+		// Fail rather than use an answer from a later search domain, which would name a different server.
 		return &net.DNSError{Name: host, Err: "the name servers failed to look up " + q.name, IsTemporary: true}
 	}
 	if err != nil && knowsSource && !slices.ContainsFunc(sources, func(q question) bool { return t.hasAnswer(q.name) }) {

@@ -20,7 +20,7 @@ import (
 
 // A Guard tracks the callbacks and panics of one loop, to decide when memory may be reused. The zero value is ready.
 type Guard struct {
-	scope checked.Scope // first, because an empty field takes no space there
+	scope checked.Scope // must not be the last field, where Go would pad a zero-size struct
 
 	callbacks   uint64 // number of callbacks that have ended
 	panics      Mark

@@ -48,7 +48,8 @@ func (l *List[T]) Put(x *T, m Mark) {
 	l.reset(x)
 	if checked.Enabled && l.guard.Allows(m) {
 		l.guard.scope.Hold(x)
-		// Half are never reused, which reveals a late write. The others are reused as usual, which reveals an incomplete reset.
+		// Discard half of the objects, so that the quarantine detects writes after release. Reuse the other half as
+		// usual, so that tests detect an incomplete reset.
 		if rand.N(2) == 0 {
 			return
 		}

@@ -83,7 +83,8 @@ func (c *timeoutContext) Err() error {
 	return c.ended.Err()
 }
 
-// Value implements [context.Context]. It does not reveal c.ended, whose children would report a timeout as a cancellation.
+// Value implements [context.Context]. It looks keys up in the parent and not in c.ended, because package context would
+// otherwise attach child contexts directly to c.ended, and they would report a timeout as a cancellation.
 func (c *timeoutContext) Value(key any) any {
 	if key == (deadlineKey{}) {
 		return c
@@ -91,5 +92,5 @@ func (c *timeoutContext) Value(key any) any {
 	return c.Context.Value(key)
 }
 
-// AfterFunc spares each child of c a goroutine; see [context.AfterFunc].
+// AfterFunc lets package context watch c without starting a goroutine for each child context; see [context.AfterFunc].
 func (c *timeoutContext) AfterFunc(f func()) (stop func() bool) { return context.AfterFunc(c.ended, f) }

@@ -14,8 +14,8 @@ import (
 const (
 	minSlice, maxSlice = time.Millisecond, 10 * time.Millisecond // bounds of the work time between two pauses
 
-	// pause is longer than a slice, so that the garbage collector's background sweep finishes soon. The network is not
-	// polled during that sweep either.
+	// pause is how long the work sleeps between two slices. It is longer than the shortest slice, so that the garbage
+	// collector's background sweep, which also delays network polling, finishes soon.
 	pause = 2 * time.Millisecond
 
 	stepsPerCheck = 64 // steps between two reads of the clock

@@ -14,7 +14,8 @@ import (
 // MaxKeys bounds the keys that a [Throttle] tracks. While that many are within their interval, new keys are suppressed.
 const MaxKeys = 4096
 
-// A Throttle counts events by key. The zero value is ready to use. It is safe for any goroutine, and its lock is a leaf.
+// A Throttle counts events by key, to limit how often each is logged. The zero value is ready to use. It is safe for
+// any goroutine, and takes no other lock while it holds its own.
 type Throttle struct {
 	mu      sync.Mutex
 	windows map[string]window

@@ -9,8 +9,9 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// The options in this file let the routes choose a group's interface. Package x/net would use MCAST_JOIN_GROUP and
-// MCAST_LEAVE_GROUP with the index 0, which only Linux accepts: macOS and FreeBSD return EADDRNOTAVAIL.
+// This file joins and leaves multicast groups on the interface that the routing table chooses. It avoids package x/net,
+// which would use MCAST_JOIN_GROUP and MCAST_LEAVE_GROUP with the interface index 0. Only Linux accepts that; macOS and
+// FreeBSD return EADDRNOTAVAIL.
 
 func joinRouted(c *net.UDPConn, group netip.Addr) error {
 	return setGroupOption(c, group, unix.IP_ADD_MEMBERSHIP, unix.IPV6_JOIN_GROUP)
