@@ -17,7 +17,7 @@ const (
 	maxBackups     = 10
 )
 
-// backupTime is the time in the name of a backup, such as access-2026-01-31T23-59-59.000.log. It is UTC.
+// backupTime is the layout of the UTC timestamp in a rotated file's name, such as access-2026-01-31T23-59-59.000.log.
 const backupTime = "2006-01-02T15-04-05.000"
 
 // rotate renames a full file, which info describes, to a backup and opens a new one. If the path is a link or cannot be
@@ -36,7 +36,7 @@ func (o *accessOutput) rotate(file *os.File, info fs.FileInfo) {
 		o.warnUnrotated(fmt.Errorf("%s is a link", o.path))
 		return
 	}
-	if err == nil && os.SameFile(named, info) { // otherwise somebody else has rotated it
+	if err == nil && os.SameFile(named, info) { // otherwise another process has already rotated the file
 		if err := backUp(o.path); err != nil {
 			o.warnUnrotated(err)
 			return

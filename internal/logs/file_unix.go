@@ -30,7 +30,8 @@ func isDeleted(info fs.FileInfo) bool {
 	return ok && s.Nlink == 0
 }
 
-// copyOwner gives f the owner and the group of another file, as far as this process may. The systemd unit forbids it.
+// copyOwner gives f the owner and group of another file. It ignores failures, since the process may lack the
+// permission, as it does under the gateway's systemd unit.
 func copyOwner(f *os.File, from fs.FileInfo) {
 	if s, ok := from.Sys().(*syscall.Stat_t); ok && f.Chown(int(s.Uid), int(s.Gid)) != nil {
 		_ = f.Chown(-1, int(s.Gid))

@@ -5,7 +5,7 @@ import (
 	"log/slog"
 )
 
-// stamp is RFC 3339 with milliseconds, in UTC.
+// stamp is the layout of log timestamps: RFC 3339 with milliseconds. Times are logged in UTC.
 const stamp = "2006-01-02T15:04:05.000Z07:00"
 
 // jsonHandler returns a handler that writes one JSON object per line, with the field names in docs/monitoring.md. The

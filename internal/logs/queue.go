@@ -25,7 +25,7 @@ type queue struct {
 	ended        chan struct{}
 	totalDropped atomic.Uint64 // total of the lines that were dropped or failed to be written
 
-	// Owned by run.
+	// Only the writer goroutine, [queue.run], uses the following fields.
 	unreported  int  // dropped or failed lines that no notice has reported yet
 	partialLine bool // the last line was written only in part
 
@@ -44,8 +44,8 @@ const (
 	maxBytes = 1 << 20
 )
 
-// yieldEvery is the number of waiting lines after which their producer lets the writer run. On one processor, the list of
-// a few thousand routes would otherwise overflow the queue, and the line that reports the start would be lost.
+// yieldEvery is the number of queued lines after which a logging goroutine yields to the writer goroutine. Otherwise,
+// on a single processor, logging a few thousand routes at startup would overflow the queue and lose the "started" line.
 const yieldEvery = maxLines / 16
 
 func newQueue(out io.Writer, notice func(dropped int) []byte) *queue {
@@ -79,8 +79,8 @@ const (
 	batchBytes = 32 << 10
 )
 
-// Write adds p to the current batch. If the queue's lock is contended, it puts p in a stage instead, and waits for the
-// lock only once a whole batch has piled up there.
+// Write adds p to the current batch. If the queue's lock is contended, it puts p in a per-processor buffer (see
+// [stages]) instead, and waits for the lock only once that buffer holds a whole batch.
 func (b batched) Write(p []byte) (int, error) {
 	if !b.stages.inUse.Load() && b.mu.TryLock() {
 		defer b.mu.Unlock()
@@ -103,7 +103,7 @@ func (q *queue) lock() {
 	q.unstage()
 }
 
-// unstage moves the staged lines into the queue, to be written at once. The caller holds q.mu.
+// unstage moves the lines from the per-processor buffers into the queue, to be written at once. The caller holds q.mu.
 func (q *queue) unstage() { q.stages.drain(func(p []byte) { q.add(p, true) }) }
 
 // add queues or drops p. The caller holds q.mu.

@@ -25,7 +25,7 @@ type stage struct {
 	mu    sync.Mutex
 	lines []stagedLine
 	bytes int
-	_     [88]byte // stages share no cache line
+	_     [88]byte // padding, so that no two stages share a cache line
 }
 
 type stagedLine struct {
