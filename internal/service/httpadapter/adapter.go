@@ -4,7 +4,7 @@
 // handler has a goroutine of its own, and the loop does all I/O. So admission, limits, counters, the access log, drains
 // and reloads apply to these requests as to any other.
 //
-//	loop       Visit ──▶ Content ───────────┐     ┌──▶ Stream, Write, End
+//	loop       Serve ──▶ Body ──────────────┐     ┌──▶ Stream, Write, End
 //	                                        ▼     │ Post
 //	goroutine            ServeHTTP ──▶ body.Read  responseWriter.Write
 //

@@ -7,14 +7,14 @@
 // just closed or another backend may be available. A connection is upgraded only by a 101 that matches the client's
 // upgrade request.
 //
-//	client ──▶ site.Visit ──▶ lease ──▶ path, Host, Forwarded, Via ──▶ connection ──▶ backend
+//	client ───────▶ Serve ──▶ lease ──▶ path, Host, Forwarded, Via ──▶ connection ──▶ backend
 //	       ◀── Location, Set-Cookie ◀── response head ◀──────────────────────────┘ │
 //	                                                           pool, one for each loop
 //
 //	h := httpproxy.New(httpproxy.Options{
 //		Targets: []httpproxy.Target{{Connect: connect, Addrs: addrs}}, // http://localhost:8080/
 //	})
-//	route.Site = h.At(accept, nil) // http://localhost:8110/
+//	handler := h.At(accept, nil) // http://localhost:8110/
 package httpproxy
 
 import (
