@@ -6,9 +6,9 @@
 // The engine tells the [Guard] of each loop when a callback ends or panics. The code on the loop keeps its structs in a
 // [List], releases lent buffers with [Guard.Release], and resets its scratch memory in [Guard.OnPanic]:
 //
-//	v, mark := visits.Get()
+//	r, mark := requests.Get()
 //	...
-//	visits.Put(v, mark)
+//	requests.Put(r, mark)
 //
 // Everything here belongs to one loop.
 package reuse
