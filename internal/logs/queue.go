@@ -45,7 +45,8 @@ const (
 )
 
 // yieldEvery is the number of queued lines after which a logging goroutine yields to the writer goroutine. Otherwise,
-// on a single processor, logging a few thousand routes at startup would overflow the queue and lose the "started" line.
+// on a single processor, logging a few thousand routes would overflow the queue and lose the line that reports the
+// startup.
 const yieldEvery = maxLines / 16
 
 func newQueue(out io.Writer, notice func(dropped int) []byte) *queue {
