@@ -55,7 +55,7 @@ func (p *Pool) recordCheck(e *Endpoint, err error) {
 }
 
 // forgetChecks drops the results of active health checks after a reload has switched them off. Each endpoint that was
-// failing gets one ordinary probe instead.
+// failing is probed once more, so that it can be marked up again.
 func (p *Pool) forgetChecks() {
 	for _, e := range p.resolved.Load().all() {
 		e.untested.Store(false)
@@ -75,7 +75,7 @@ func (b *Backend) failedCheck() (failure *checkFailure) {
 		if f == nil {
 			return nil
 		}
-		if failure == nil || !failure.hasConnected() { // prefer a real response: on localhost, the unused address family always refuses
+		if failure == nil || !failure.hasConnected() { // prefer the failure of an address that responded, since localhost often refuses one IP family
 			failure = f
 		}
 	}
@@ -110,8 +110,8 @@ func (p *Pool) refuses(e *Endpoint) bool { return p.o.RefuseUnhealthy && e.failu
 // an endpoint down at once, and one passed check then marks it up again, unless a check has failed in between. The
 // first check of a new endpoint takes effect regardless of the thresholds.
 
-// countStreak counts the result of a probe of e. It returns the length of the streak if that is still too short to change
-// the state of e, and 0 if the result takes effect.
+// countStreak counts the consecutive health checks of e that contradict its current state. It returns that count while
+// it is below the threshold for marking e up or down, and 0 once the result of the check takes effect.
 func (h *healthChecker) countStreak(e *Endpoint, err error) (streak int) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -150,7 +150,8 @@ func (h *healthChecker) recordBelowThreshold(e *Endpoint, r probeResult, streak 
 	return err
 }
 
-// notePassed records that e was passing its checks before a binary upgrade, so that its next check is not its first.
+// notePassed records that e was passing its health checks before a binary upgrade, so that one failed check afterwards
+// does not bypass Options.ProbeFailures.
 func (h *healthChecker) notePassed(e *Endpoint) {
 	h.mu.Lock()
 	defer h.mu.Unlock()

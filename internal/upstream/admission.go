@@ -30,8 +30,8 @@ type admissionState struct {
 	pacedSince   time.Time     // when the client first met a full listen queue; zero if it has not
 	reservation  *pacing.Pacer // the connect limiter at which the next dial has a reservation, or nil
 	reservedAt   time.Time
-	chosen       *Endpoint     // the endpoint for which a throttled client is counted as waiting, or nil
-	awaitedPacer *pacing.Pacer // the connect limiter for which the client waits, if only one endpoint will do
+	chosen       *Endpoint     // the endpoint that counts this throttled client among its waiters, or nil
+	awaitedPacer *pacing.Pacer // the connect limiter that the client waits for, if it can use only one endpoint
 	throttledAt  *Endpoint     // the endpoint at whose handshake limit a sticky client waits, or nil
 
 	requestState
@@ -41,8 +41,8 @@ type admissionState struct {
 type requestState struct {
 	repeats   int  // how often the backend has dropped the client's first bytes, so that they were resent
 	hasClosed bool // the TCP client has sent a FIN after a long wait
-	isOverdue bool // the wait for a backend has timed out once, and was extended to deliver a closed client's data
-	isRequest bool // the lease of a proxy service is for an HTTP request
+	isOverdue bool // the wait has timed out once, and was extended to deliver the data of a client that has closed
+	isRequest bool // the lease is for an HTTP request from Lease.Connect, and so is not long-lived
 
 	isOnHold  bool      // the client waits for an endpoint to accept connections; see hold.go
 	holdUntil time.Time // when that wait times out, on the clock of package runclock; zero if the client was never on hold
@@ -56,7 +56,8 @@ type requestState struct {
 	heldBackAt   time.Time
 }
 
-// isNeededUntilResponse reports whether r has to outlive the connect, because the request may yet be sent again.
+// isNeededUntilResponse reports whether r must be retained after the backend connection is established, because the
+// request may still have to be resent.
 func (r *requestState) isNeededUntilResponse(wasRejected bool) bool {
 	return r.repeats > 0 || r.isHandshake || wasRejected
 }

@@ -41,7 +41,7 @@ type Backend struct {
 	*BackendState     // if nil, [New] finds the state by the backend's URI
 	Index         int // the position in [Pool.Backends]; set by [New]
 
-	pool    *Pool // nil for a broadcast source, which dials the gateway and so is in no pool
+	pool    *Pool // nil for the source of a broadcast service that connects to the gateway instead of being dialed
 	weight  float64
 	viewURI string // the backend's URI in the internal WebSocket proxy that shares the pool; "" without such a proxy
 }
@@ -143,7 +143,7 @@ func (b *Backend) recheck(ctx context.Context, endpoints []*Endpoint, isUp func(
 		select {
 		case failure = <-results:
 			if failure == nil {
-				b.RecordSuccess() // the failure of another address may have been counted meanwhile
+				b.RecordSuccess() // record it again, in case another address has failed meanwhile
 				return nil
 			}
 		case <-ctx.Done():

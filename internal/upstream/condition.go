@@ -11,7 +11,7 @@ import (
 
 // A Health is the condition of a backend as operators see it. It lags behind the state of the endpoints on purpose: one
 // failure takes an endpoint out of rotation, but raises no alarm until a probe or another client has confirmed it.
-// A backend that fails its active check is down for exactly as long as it does.
+// Active health checks have no such lag: a backend is down exactly while it fails them.
 type Health struct {
 	Condition outage.Condition // "" if all is well
 	Since     time.Time
@@ -22,11 +22,11 @@ type Health struct {
 // A ClientOutcome says what happens to clients that are sent to a backend that is down.
 type ClientOutcome uint8
 
-// The outcomes for clients. Accepted and Served occur only at a backend that is down because it fails its active health
-// check.
+// The values of ClientOutcome. Accepted and Served mean that the backend still takes clients, and counts as down only
+// because it fails its active health check.
 const (
 	Rejected ClientOutcome = iota // clients cannot connect, or their connections break
-	Accepted                      // clients can connect, but most get errors, or none has come lately
+	Accepted                      // clients can connect, but most get errors, or there have been none lately
 	Served                        // clients are served normally
 )
 
@@ -46,8 +46,8 @@ type history struct {
 	superseded         bool
 }
 
-// idleInterval is how long a backend may go without a client before it is probed; see probesWhenIdle. Its failure
-// then still raises an alarm within 15 s.
+// idleInterval is how long a backend may go without a client before it is probed; see probesWhenIdle. It is short
+// enough that the failure of an idle backend raises an alarm within 15 s.
 const idleInterval = 10 * time.Second
 
 // Health returns whether the backend is down, flapping, failing or slow, and why, as of the latest [Backend.Evaluate].
@@ -130,7 +130,7 @@ func (h *history) evaluate(now time.Time, b *Backend, hasAddress bool, counts *S
 		return noRequest
 	}
 	isFirst, used := h.lastUsed.IsZero(), h.window.Update(now, totals)
-	if isFirst && !stats.Up && failure == nil { // the failure dates from before a binary upgrade
+	if isFirst && !stats.Up && failure == nil { // this is the first evaluation, so the failure was restored from before a binary upgrade
 		h.window.Add(outage.Sample{At: now, Failed: 1})
 	}
 	if isFirst || used {
@@ -144,10 +144,10 @@ func (h *history) evaluate(now time.Time, b *Backend, hasAddress bool, counts *S
 	if !b.canVerify() {
 		return noRequest
 	}
-	checker, reproducible := &b.pool.health, stats.Reproducible // a probe would get the last error too
+	checker, reproducible := &b.pool.health, stats.Reproducible // reproducible means that a probe would fail with the last error too
 	isOwnLimit := stats.Error == outage.ErrNoneFree.Error()
 	switch {
-	case h.window.IsFailing() && reproducible, // one failure may be transient, and the next client may be hours away
+	case h.window.IsFailing() && reproducible, // confirm the failure, since the next client may be hours away
 		stats.ErrorAt.After(h.lastUsed) && !isOwnLimit, // the backend has closed connections, and no client has tried it since
 		checker.probesWhenIdle() && now.Sub(h.lastUsed) >= idleInterval:
 		return checkHealth
@@ -163,7 +163,7 @@ func (h *history) summarize(now time.Time, lastError string, isHTTP bool) Health
 		return Health{Condition: outage.Down, Since: h.unresolvedSince, Reason: outage.ErrUnknownName.Error()}
 	}
 	condition, since := h.window.Evaluate(now, isHTTP)
-	if h.superseded && condition != outage.Down { // Down needs no reset, since the first success clears it
+	if h.superseded && condition != outage.Down { // the failures belong to a former address; Down clears itself at the first success
 		condition, since = "", time.Time{}
 	}
 	health := Health{Condition: condition, Since: since, Reason: lastError}

@@ -46,18 +46,18 @@ const (
 
 // A Cookie reads and writes the gateway's own sticky cookie. It is immutable, and a nil Cookie matches no name.
 //
-// Behind [session.StickyCookiePrefix], the value has one AES block in hexadecimal:
+// The value is [session.StickyCookiePrefix] followed by one AES block in hexadecimal:
 //
 //	endpoint ID (8 bytes) | Unix time of issue (4 bytes) | zeros (4 bytes)
 //
 // The zeros reveal a wrong key or a forgery. The cipher's key depends only on the cookie's name and the secret, so all
-// services, members and releases that share those read the same value.
+// services, members and releases that share both can read the cookie.
 type Cookie struct {
 	o       CookieOptions
 	ciphers []cipher.Block
 }
 
-// A cookieValue is the content of a cookie.
+// A cookieValue is the decrypted content of a sticky cookie.
 type cookieValue struct {
 	endpoint  uint64
 	issued    uint32 // Unix seconds
@@ -172,7 +172,8 @@ func (c *Cookie) coversPath(path []byte) bool {
 // mayNeedRefresh reports whether a valid cookie may ever need a refresh, because it has a TTL or keys are being rotated.
 func (c *Cookie) mayNeedRefresh() bool { return c.o.TTL > 0 || len(c.ciphers) > 1 }
 
-// mayDialAt reports whether the cookie v should be refreshed, because it uses an old key or half its TTL has passed.
+// needsRefresh reports whether the cookie v should be issued again, because it uses an old key or half its TTL has
+// passed.
 func (c *Cookie) needsRefresh(v cookieValue) bool {
 	return v.hasOldKey || c.o.TTL > 0 && time.Since(time.Unix(int64(v.issued), 0)) > c.o.TTL/2
 }

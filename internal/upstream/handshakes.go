@@ -125,7 +125,7 @@ func (a Admission) Abandon() (lingers bool) {
 		return false
 	}
 	a.endAttempt(abandoned)
-	maximum := l.pool.o.Maximum // save scarce slots for clients that are still connected
+	maximum := l.pool.o.Maximum // keep connection slots free for clients that are still connected
 	hasFreeSlots := maximum == 0 || lingerSlotsDivisor*l.endpoint.Leases() <= maximum
 	lingers = h.Abandon()
 	return lingers && hasFreeSlots
@@ -134,9 +134,9 @@ func (a Admission) Abandon() (lingers bool) {
 // awaitsResponse reports whether the backend is still likely to respond to the client's handshake.
 func (a Admission) awaitsResponse() bool { return a.handshake() != nil && a.handshake().IsQueued() }
 
-// MayReuse reports whether the client may take an idle keep-alive connection. A WebSocket never gives the connection
-// back, so a burst of handshakes would leave none for HTTP requests, which would then wait behind those handshakes in
-// the backend's listen queue.
+// MayReuse reports whether the client may take an idle keep-alive connection. A WebSocket never returns its connection,
+// so a burst of handshakes could take them all. HTTP requests would then need new connections, and wait behind those
+// handshakes in the backend's listen queue.
 func (a Admission) MayReuse() bool {
 	if a.handshake() == nil || a.isSubrequest() {
 		return true
@@ -151,8 +151,8 @@ func (e *Endpoint) HandshakeThrottlePeriod() pacing.Period {
 	return full
 }
 
-// RecordFirstReplyWait is called with a client's session when that ends. If the client was still waiting for the reply
-// to its first message, the wait is recorded for the overload alarm; see [pacing.FirstMessages].
+// RecordFirstReplyWait is called when a client's session ends. If the client was still waiting for the reply to its
+// first message, the wait is recorded for the overload alarm; see [pacing.FirstMessages].
 func (a Admission) RecordFirstReplyWait(client any) {
 	if waited := session.WaitedForFirstReply(client); waited > 0 {
 		a.lease.pool.firstMessages.Unanswered(waited)

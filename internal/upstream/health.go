@@ -39,7 +39,7 @@ func (h *healthChecker) start() {
 	unavailable := h.unavailable
 	h.mu.Unlock()
 	if notify := h.pool().o.OnAvailability; isFirst && unavailable && notify != nil {
-		notify(false) // report it now, or clients would be accepted until the first probe
+		notify(false) // report the outage now, or clients would be accepted until the first probe
 	}
 	h.wakeUnlessIdle()
 }
@@ -92,7 +92,7 @@ func (h *healthChecker) markUp(e *Endpoint) {
 	e.beginSlowStart()
 	e.apply(recovered)
 	e.suspectedUntil.Store(0)
-	if e.lastConnect.swap(accepted) == unanswered { // keep dials that still hang from marking e down again when they time out
+	if e.lastConnect.swap(accepted) == unanswered { // count this as a connect, so that older dials do not mark e down again when they time out
 		e.noteConnected()
 	}
 	h.state.noteRoutingChange()

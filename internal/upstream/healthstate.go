@@ -37,7 +37,7 @@ const (
 
 // transitions gives the next state for each state and event.
 var transitions = [numHealthStates][numHealthEvents]healthState{
-	//                        connectionFailed, clientDeclined, probeFailed, recovered
+	// The columns are the events connectionFailed, clientDeclined, probeFailed and recovered.
 	stateUp:                 {stateFailed, stateDeclining, stateConfirmed, stateUp},
 	stateFailed:             {stateFailed, stateDeclining, stateConfirmed, stateUp},
 	stateDeclining:          {stateFailed, stateDeclining, stateConfirmed, stateUp},

@@ -10,7 +10,8 @@ import (
 // minIndexed is the smallest number of endpoints for which an index is faster than a linear scan.
 const minIndexed = 32
 
-// An index lets a large pool pick an endpoint without scanning them all. The pick is the same as that of a scan.
+// An index lets a large pool pick an endpoint without scanning all of them. It picks the same endpoint as a full scan
+// would.
 type index struct {
 	ids       []uint64         // the ID of each entry of resolution.candidates
 	byID      map[uint64][]int // the positions in ids of each ID; several backends may have the same address
@@ -24,7 +25,7 @@ func newIndex(r *resolution, policy Policy) *index {
 		return nil
 	}
 	if policy == Hash {
-		policy = LeastConnections // the policy for clients without a session
+		policy = LeastConnections // rank by the policy that Hash uses for clients without a session
 	}
 	x := &index{byID: make(map[uint64][]int, len(r.candidates)), ranking: newRanking(r.endpoints, policy)}
 	for i, e := range r.candidates {
@@ -55,7 +56,8 @@ func (r *resolution) searchByHash(l *Lease, best *candidate, consider func(i int
 	}
 	for i := 0; i < len(x.ids); i++ {
 		if best.tier == primary {
-			// A score is -ln(u)/weight, which is at least (1-u)/maxWeight. The margin covers rounding.
+			// Skip the endpoints whose hash is too low to win. For a hash u in (0, 1), the score -ln(u)/weight is at
+			// least (1-u)/maxWeight. The margin of 1e-9 covers rounding.
 			floor := max(1-best.score*x.maxWeight-1e-9, 0)
 			i += countBelow(x.ids[i:], l.key, uint64(floor*(1<<53))<<11)
 		}
@@ -65,7 +67,7 @@ func (r *resolution) searchByHash(l *Lease, best *candidate, consider func(i int
 	}
 }
 
-// countBelow returns how many leading ids have a hash below floor.
+// countBelow returns how many of the leading endpoint IDs hash below floor for key, and so cannot win.
 func countBelow(ids []uint64, key, floor uint64) int {
 	for i, id := range ids {
 		if mix(id, key) >= floor {
@@ -101,7 +103,7 @@ func (e *Endpoint) key() endpointKey { return e.Backend.keyAt(e.Addr) }
 // A Set is a set of endpoints. The zero value is empty.
 type Set struct {
 	list   []*Endpoint
-	states map[*endpointState]bool // nil while the list is short
+	states map[*endpointState]bool // indexes the endpoints for fast lookup; nil while there are few
 }
 
 // SetOf returns a set of the endpoints in list, which it retains. It allocates only for a long list.
@@ -137,8 +139,8 @@ func (s Set) hasAll(list []*Endpoint) bool {
 	return !slices.ContainsFunc(list, func(e *Endpoint) bool { return !s.Has(e) })
 }
 
-// A ranking is a tournament tree over the listed endpoints of a large pool, for all policies but Hash. Each node names
-// the endpoint with the lowest bound in its subtree, so a search can skip every subtree that cannot win.
+// A ranking is a tournament tree that finds the best endpoint of a large pool, for all policies but Hash. Each node
+// names the endpoint with the best possible score in its subtree, so a search can skip every subtree that cannot win.
 //
 // The tree is lock-free. A writer recomputes each value after storing it, so the tree is exact whenever no update is in
 // progress. A search that overlaps with an update may return the second-best endpoint, but always checks the current
@@ -193,8 +195,8 @@ func (t *ranking) updateBound(i int) (changed bool) {
 	}
 }
 
-// boundOf returns the best rank that e can have. It ignores what can only make the rank worse: a slow start, the rate
-// limit, the pacer and a streak of errors.
+// boundOf returns the best load-balancing score that e can have for any client. It ignores the factors that can only
+// make the score worse: a slow start, the rate limit, connect throttling and consecutive errors.
 func (t *ranking) boundOf(e *Endpoint) (score, tieBreak uint64) {
 	b := e.Backend
 	isFull := b.pool.o.Maximum > 0 && e.Leases() >= b.pool.o.Maximum && !b.pool.view.SeparateLimits
@@ -235,8 +237,8 @@ func (t *ranking) beats(i int32, score, tieBreak uint64, index int32) bool {
 // an endpoint, searching the tree is no faster than a scan.
 func (t *ranking) hasPrimary() bool { return t.bounds[t.winners[1].Load()].score.Load() != unavailable }
 
-// search offers c each endpoint under the tree node top that could beat c's best so far: first the subtree's best endpoint,
-// then recursively the sibling subtrees on the path up from its leaf.
+// search passes the picker c each endpoint under the tree node top that could beat c's best so far. It starts with the
+// subtree's best endpoint, and then recurses into the sibling subtrees on the path up from that leaf.
 func (t *ranking) search(c *picker, top int) {
 	i, best := t.winners[top].Load(), &c.best
 	if best.tier == primary && !t.beats(i, math.Float64bits(best.score), math.Float64bits(best.tieBreak), int32(best.index)) {

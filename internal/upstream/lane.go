@@ -16,7 +16,7 @@ type lane struct {
 const (
 	requestLane   = iota // HTTP requests and TCP connections
 	handshakeLane        // WebSocket handshakes
-	heldBackLane         // handshakes delayed by a limit on unanswered ones, which may not apply to those in handshakeLane
+	heldBackLane         // handshakes that a limit on unanswered ones has delayed, so that they do not block exempt ones
 	handoverLane         // established sessions that need a new backend; they cannot retry, so new clients must not overtake them
 	onHoldLane           // clients that every endpoint has refused
 	overdueLane          // closed TCP clients with undelivered data, which are served only when no other client waits
@@ -42,7 +42,8 @@ func (q *waitQueue) laneOf(l *Lease) *lane {
 // insert adds w to the lane, in the order of deadlines.
 func (n *lane) insert(w *waiter) {
 	isLater := func(e *list.Element) bool { return waiterAt(e).deadline().After(w.deadline()) }
-	// Search from both ends: a new client belongs at the back, and one whose connection was dropped near the front.
+	// Search from both ends of the list: a new client belongs at the back, and a client that is requeued after a
+	// dropped connect belongs near the front.
 	for front, back := n.waiters.Front(), n.waiters.Back(); w.element == nil; {
 		switch {
 		case back == nil:

@@ -98,8 +98,8 @@ func (e *Endpoint) reserve(l *Lease) bool {
 	return true
 }
 
-// maxPromiseSearch caps how many queued clients are examined to find one that closing a connection would unblock. The
-// search runs on an event loop, under the lock of the queue.
+// maxPromiseSearch caps how many queued clients [Lease.PromiseSlot] examines. The search must be short, because it runs
+// on an event loop and holds the queue's lock.
 const maxPromiseSearch = 1024
 
 // PromiseSlot reports whether closing the connection of l would unblock a client that is queued at the endpoint's

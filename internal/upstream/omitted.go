@@ -9,18 +9,18 @@ import (
 )
 
 // A DNS answer may list only some addresses of a name, so an address that it omits can still have sticky sessions. Such
-// an endpoint is retired, but remains a candidate for them until it fails or Options.DNSRetention is over. It is probed
-// meanwhile, so that a server that has stopped is dropped before another one gets its address.
+// an endpoint remains available to those sessions until it fails or Options.DNSRetention has passed. It is probed
+// meanwhile, so that a stopped server is dropped before its address is reassigned to another server.
 //
 // A client that is pinned to an omitted address may always use it, since its session is there. A client whose key only
-// hashes to it may be new, and uses it only while the DNS answers seem to be partial.
+// hashes to that address may be new, and uses it only while the DNS answers seem to be partial.
 
-// MaxDNSRetention is how long the resolver remembers an address that DNS answers omit. An address that is still in
-// service has appeared in some answer by then.
+// MaxDNSRetention is how long the resolver remembers an address that DNS answers omit. It is long enough for an address
+// that is still in service to reappear in a rotating answer.
 const MaxDNSRetention = 10 * time.Minute
 
-// deadAlarmTime is how long an address that is down keeps its alarm while it is missing from DNS answers that seem incomplete.
-// After several answers without it, it has more likely been removed.
+// deadAlarmTime is how long the alarm for a failed address stays raised while DNS answers, which may be incomplete,
+// omit that address. After that time, the address has probably been removed on purpose.
 const deadAlarmTime = 2 * time.Minute
 
 // addresses returns the addresses in the latest DNS answer for b, and those that only earlier answers had. An address

@@ -22,7 +22,8 @@ import (
 type Peers interface {
 	// Offer reports whether any member offers a route to any backend of the pool.
 	Offer() bool
-	// Routes lists the routes to b. Those to one address are adjacent, with the preferred one first.
+	// Routes lists the routes to b through other members. Routes to the same address are adjacent, with the preferred
+	// one first.
 	Routes(b *Backend) []Route
 }
 
@@ -88,8 +89,9 @@ func (e *Endpoint) isUnreachable() bool {
 // also true if the backends have no addresses.
 func (p *Pool) isCutOff() bool { return p.isCutOffWithout((*Endpoint).Drained) }
 
-// isCutOffWithout reports whether all endpoints are unreachable, ignoring those that isDrained selects. If it selects all,
-// none is ignored, since another cluster member may know further addresses.
+// isCutOffWithout reports whether this gateway can reach no endpoint directly, ignoring the drained ones that isDrained
+// selects. If all are drained, it reports whether all are unreachable, since another cluster member may then know
+// further addresses.
 func (p *Pool) isCutOffWithout(isDrained func(*Endpoint) bool) bool {
 	lacksPath, reachesDrained := false, false
 	for _, e := range p.Endpoints() {
@@ -188,8 +190,8 @@ func isConnectError(err error) bool {
 	return errors.As(err, &timeout) || slices.ContainsFunc(causes, func(cause error) bool { return errors.Is(err, cause) })
 }
 
-// onRelayed counts a backend connection made through another cluster member. The first proves that the backend runs, so the
-// direct path is probed again at once.
+// onRelayed counts a backend connection made through another cluster member. The first such connection proves that the
+// backend is running, so the direct path is probed again at once.
 func (p *Pool) onRelayed() {
 	p.relays.connections.Add(1)
 	if now := time.Now(); p.relays.engaged.Load() && p.relays.since.CompareAndSwap(nil, &now) {
@@ -261,7 +263,7 @@ func (p *Pool) checkDirectPath() {
 	defer cancel()
 	var checks sync.WaitGroup
 	for _, b := range p.backends {
-		checks.Go(func() { _ = b.Recheck(ctx) }) // Recheck stores the result in the endpoints
+		checks.Go(func() { _ = b.Recheck(ctx) }) // ignore the error: Recheck stores the result in the endpoints
 		r := p.current()
 		if slices.ContainsFunc(p.peers.Routes(b), func(route Route) bool { return r.listedAt(b, route.Addr) == nil }) {
 			checks.Go(func() { b.Discover(ctx) })

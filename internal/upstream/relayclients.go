@@ -15,8 +15,8 @@ import (
 // member withdraws an address as soon as it is drained there, which may be before the same drain reaches this gateway.
 const retiredRouteTTL = time.Minute
 
-// A retiredRelay is a withdrawn route through another cluster member, which gets no new clients. It keeps no configuration
-// in memory.
+// A retiredRelay is a withdrawn route through another cluster member, which gets no new clients. It has no reference to
+// a pool, so that old configurations can be garbage collected.
 type retiredRelay struct {
 	*endpointState
 	backend *BackendState

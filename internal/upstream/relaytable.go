@@ -65,7 +65,7 @@ func (l *relayList) isFresh() bool {
 type relayState struct {
 	Route
 	retired    atomic.Bool // the route is no longer offered or needed, so its connections are not reused
-	penaltyEnd time.Time   // guarded by relayTable.mu
+	penaltyEnd time.Time   // when the route may be used again after a failure; guarded by relayTable.mu
 }
 
 // newRelayedEndpoint returns an endpoint that reaches b through another cluster member, by r. Its traffic is left out of the

@@ -41,7 +41,7 @@ func (r *resolution) of(b *Backend) backendEndpoints {
 	return r.byBackend[b.Index]
 }
 
-// all returns every endpoint whose state the pool remembers. One may occur twice.
+// all returns every endpoint whose state the pool remembers. The result may contain duplicates.
 func (r *resolution) all() []*Endpoint { return slices.Concat(r.endpoints, r.retired, r.failed) }
 
 // resolveInterval is how long a pool caches its endpoint list. Most picks therefore need not take the resolver's lock.
@@ -64,7 +64,7 @@ func (p *Pool) current() *resolution {
 	}
 	r = p.renew(old)
 	if !slices.Equal(r.endpoints, old.endpoints) || r.changesOmitted(old) {
-		p.health.wake() // a new endpoint needs its first probe, and one that is down needs probes once it is not the only one
+		p.health.wake() // new endpoints need a first probe, and a failed endpoint needs probes once it has an alternative
 	}
 	return r
 }
@@ -214,7 +214,7 @@ func (b *Backend) Discover(ctx context.Context) {
 	var probes sync.WaitGroup
 	for _, e := range b.endpoints() {
 		if e.Untested() || !e.hasWorked() {
-			probes.Go(func() { _ = e.Recheck(ctx) }) // Recheck stores the result in the endpoint
+			probes.Go(func() { _ = e.Recheck(ctx) }) // ignore the error: Recheck stores the result in the endpoint
 		}
 	}
 	probes.Wait()

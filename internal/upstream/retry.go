@@ -142,7 +142,7 @@ func (p *Pool) MayBeVirtualIP() bool { return p.o.Redials > 0 }
 // the redial.
 func (l *Lease) takeRedial(f Failure, err error) bool {
 	e := l.endpoint
-	if !l.pool.MayBeVirtualIP() || e.IsRelayed() || e.lastConnect.load() == refused { // if the endpoint is known to refuse, redials have already failed
+	if !l.pool.MayBeVirtualIP() || e.IsRelayed() || e.lastConnect.load() == refused { // do not redial an endpoint that is known to refuse connections
 		return false
 	}
 	switch r := l.retryState(); {
@@ -153,8 +153,8 @@ func (l *Lease) takeRedial(f Failure, err error) bool {
 		}
 		r.redials = 0
 	case isLost(err) && !r.wasLost && !r.hasAttempted() && len(l.pool.Endpoints()) == 1:
-		// The server may have received the handshake, so it is resent only once. With a single endpoint, it has to go to the same
-		// address.
+		// Redial the pool's only endpoint after it has closed the connection. Do so only once, because the server may
+		// have received the handshake.
 		r.wasLost = true
 		e.Dropped()
 		if f == HandshakeFailed {

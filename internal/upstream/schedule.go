@@ -18,7 +18,8 @@ const (
 	// defaultProbeInterval is the time between probes of an endpoint that is up. It bounds how long a broken backend
 	// keeps its clients, and adds only a dozen lines a minute to a backend's log.
 	defaultProbeInterval = 5 * time.Second
-	// defaultProbeTimeout lets a probe survive three lost SYNs, or a long garbage collection.
+	// defaultProbeTimeout is the default timeout of a health probe. It is long enough to survive three lost SYNs, or a
+	// long garbage collection at the server.
 	defaultProbeTimeout = 10 * time.Second
 
 	// minBackoff is the first step of the probe backoff. It is also the probe interval during restartWindow, unless the
@@ -59,7 +60,7 @@ type probeState struct {
 	generation int       // incremented when the endpoint is marked down, so that an older probe cannot mark it up
 	requested  probeRequest
 	inFlight   bool
-	isUnused   bool // the server does not seem to use the endpoint's address family
+	isUnused   bool // the server does not seem to listen on this endpoint's IP family
 }
 
 // A demand tells the health checker whether clients have arrived. Updating it usually costs one atomic load per client.
@@ -88,8 +89,9 @@ func (h *healthChecker) hasClients(endpoints []*Endpoint, now time.Time) bool {
 	return now.Sub(h.lastClient) < restartWindow || !h.demand.compareAndSwap(noNewClient, awaitedClient)
 }
 
-// mayBeRestarting reports whether e is down and within restartWindow. The end of a total outage opens that window
-// again, since the other backends are likely to follow the first. The caller must hold h.mu.
+// mayBeRestarting reports whether e went down less than restartWindow ago, and so should be probed frequently. The
+// window starts again when an outage of all endpoints ends, since the other backends are likely to recover soon after
+// the first. The caller must hold h.mu.
 func (h *healthChecker) mayBeRestarting(e *Endpoint, now time.Time) bool {
 	if !e.isDown() || e.probe.isUnused {
 		return false
@@ -103,7 +105,7 @@ func (h *healthChecker) mayBeRestarting(e *Endpoint, now time.Time) bool {
 func (h *healthChecker) nextProbeAt(e *Endpoint, isAwaited bool) time.Time {
 	s := &e.probe
 	switch {
-	case !e.state.load().isConfirmed(), s.streak > 0: // markDown has set the time, or the endpoint is passing its checks
+	case !e.state.load().isConfirmed(), s.streak > 0: // keep the scheduled time: e has just gone down, or has begun to pass its checks
 		return s.next
 	case isAwaited && e.lastConnect.load() == refused && monotonic.Nanos(s.last)-h.outageEnded < int64(stormProbeTime):
 		return earlier(s.next, s.last.Add(stormProbeInterval))
@@ -134,10 +136,10 @@ func (h *healthChecker) startProbes() (sleep time.Duration) {
 	}
 	switch {
 	case sleep > 0:
-	case len(h.wakeup) > 0: // something has changed since reportAvailability
+	case len(h.wakeup) > 0: // keep running, since something has changed after reportAvailability
 		sleep = resolveInterval
 	case len(endpoints) > 0:
-	case h.probesWhenIdle(), h.pool().o.ActiveChecks: // a name may resolve later
+	case h.probesWhenIdle(), h.pool().o.ActiveChecks: // keep running without endpoints, since a host name may resolve later
 		sleep = resolveInterval
 	}
 	h.running = sleep > 0

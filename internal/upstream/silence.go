@@ -12,13 +12,14 @@ import (
 )
 
 const (
-	// confirmTimeout is how long the probe of a silent endpoint may take to connect. It allows for one lost packet.
+	// confirmTimeout is the connect timeout of the probe that checks an endpoint whose TCP ACKs have stopped. It allows
+	// for one lost packet.
 	confirmTimeout = 2 * time.Second
 	// sampleDelay is how late the event loops may notice a TCP acknowledgment from a backend. They read TCP_INFO once a
 	// second.
 	sampleDelay = time.Second
-	// testUnusedAfter is how long MarkDownIfSilent waits for its probe before it also probes the endpoints without clients.
-	// A host that is alive has responded by then.
+	// testUnusedAfter is how long MarkDownIfSilent waits for its probe before it suspects our own network, and also
+	// probes the endpoints without clients. A host that is alive responds sooner.
 	testUnusedAfter = 500 * time.Millisecond
 )
 
@@ -51,7 +52,8 @@ func (p *Pool) ShouldFailOver(e *Endpoint) bool {
 	r := p.current()
 	inUse, isDown := r.endpoints, e.isDown()
 	if p.hasStickyClients() {
-		// Going through another gateway leads to the same server, so sticky clients may do so before e's failure is confirmed.
+		// A relay through another gateway reaches the same server, so sticky clients may switch to one before e's
+		// failure is confirmed.
 		canRelay := isDown && p.isCutOff() && p.HasRelay()
 		inUse, isDown = r.candidates, e.hasFailed() || canRelay
 	}

@@ -6,17 +6,18 @@ import (
 	"github.com/kzfast/kzfast/internal/util/monotonic"
 )
 
-// Slow start raises the weight of a recovered endpoint gradually, for HTTP requests. Long-lived connections are exempt,
-// because an endpoint would never make up for the share of them that it missed. Pacing protects the endpoint from those
-// instead. If the endpoints hold hardly any connections, the connections must be as short as requests, and slow start
-// applies to them too.
+// Slow start gradually raises the weight of a recovered endpoint for HTTP requests. Long-lived connections are exempt,
+// because the endpoint would never make up for the connections that it missed. Connect throttling (pacing.go) protects
+// it from them instead. If the endpoints hold hardly any connections, the service's connections are evidently short,
+// and slow start applies to them too.
 
 const (
 	// slowStartTime is how long the weight of a recovered endpoint takes to grow from minSlowStart to its full value.
 	// The server may have to warm its caches.
 	slowStartTime = 10 * time.Second
 	// minSlowStart is the fraction of its weight with which an endpoint begins its slow start. It is above 0 so that
-	// the endpoint warms up, and so that one pick sets it back by at most 20 turns of the round robin.
+	// the endpoint gets some requests to warm up. At 1/20, one pick delays the endpoint's next turn by at most 20
+	// rounds.
 	minSlowStart = 0.05
 )
 

@@ -85,7 +85,7 @@ func (p *Pool) Restore(s *Snapshot) {
 		switch {
 		case down[name]:
 			e.apply(connectionFailed)
-			if p.o.ActiveChecks { // a placeholder until the first probe gives the real reason
+			if p.o.ActiveChecks { // set a placeholder error until the first probe gives the real reason
 				e.failure.Store(&checkFailure{BadResponse("it failed its last health check"), time.Now()})
 			}
 		case p.o.ActiveChecks && len(s.Tested) > 0 && !tested[name]:

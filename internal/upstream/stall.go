@@ -48,13 +48,13 @@ type recovery struct {
 	responses    int
 }
 
-// These constants give fractions of the typical client timeout, or of the time that a waiter has left.
+// These divisors decide which queued clients are delayed after a frozen backend resumes, and for how long.
 const (
 	// A client that has waited less than timeout/freshDivisor is not delayed, since it has two thirds of its timeout
 	// left for the response.
 	freshDivisor = 3
-	// A client must outlast the typical timeout by timeout/patientDivisor to count as patient, since that timeout is
-	// only a mean.
+	// A client counts as unlikely to give up once it has waited timeout/patientDivisor longer than the typical timeout.
+	// The margin is needed because that timeout is only a mean.
 	patientDivisor = 4
 	// A client is delayed by at most 1/deferralDivisor of its remaining wait, which leaves the rest for the connect.
 	deferralDivisor = 2
@@ -73,7 +73,7 @@ func (r *recovery) patientAt(w *waiter) time.Time {
 func (r *recovery) deferral(w *waiter) time.Time {
 	limit := max(w.timeFrom(r.began)/deferralDivisor, 1)
 	switch {
-	case w.lease.retry.hasClosed: // a closed TCP client's data must still be delivered, so it gets a random delay
+	case w.lease.retry.hasClosed: // this TCP client has closed but its data must be delivered, so spread such dials randomly
 		return r.began.Add(rand.N(min(limit, closedSpread*r.timeout)))
 	case r.isFresh(w):
 		return r.began
@@ -81,8 +81,9 @@ func (r *recovery) deferral(w *waiter) time.Time {
 	return r.began.Add(min(limit, r.patientAt(w).Sub(r.began)))
 }
 
-// The data of TCP clients that closed during a stall is delivered over at most closedSpread client timeouts, so that it
-// takes only a small part of the backend from the clients that still wait.
+// closedSpread is the period, as a multiple of the typical client timeout, over which the data of TCP clients that
+// closed during a stall is delivered. Spreading it out leaves most of the backend's capacity for the clients that still
+// wait.
 const closedSpread = 8
 
 // noteProgress checks whether the backend that p throttles has accepted a connection since the last check. If so, and
@@ -152,9 +153,9 @@ func (q *waitQueue) noteResponse(p *pacing.Pacer) {
 	q.serveAndUnlock(dispatchScope{})
 }
 
-// A TCP client that has sent data stays in the wait queue when it closes. It may only have half-closed, or expect no reply,
-// and its data has to be delivered. It counts as having timed out only if it has closed late, and then resets the backend's
-// reply.
+// A TCP client that has sent data stays in the wait queue when it closes. It may only have half-closed, or expect no
+// reply, and its data has to be delivered. It counts as having timed out only if it closed after a long wait, and then
+// answers the backend's reply with a TCP reset.
 
 // ClientClosed records the FIN of a TCP client whose data is waiting for a backend connection. It reports whether the
 // client has probably given up: a deliberate half-close comes right after the request, and a timeout much later.

@@ -66,7 +66,7 @@ func (p *Pool) activate() {
 		hasNewBackend = len(p.backendsNotIn(previous)) > 0
 		probesSooner = p.probeInterval() < previous.probeInterval()
 	}
-	if !p.IsActive() || !p.isUpToDate(known) { // New has activated the first pool already
+	if !p.IsActive() || !p.isUpToDate(known) { // skip the rebuild if p is the service's first pool and is up to date
 		p.renew(known)
 	}
 	p.active.Store(p)
@@ -152,7 +152,7 @@ func (l *Lease) Migrate(p *Pool) {
 	if l.Admission().IsWaiting() && !l.pool.queue.migrate(l.retry.waiter, p) {
 		l.Release()
 	}
-	l.endPromise() // p may have another queue
+	l.endPromise() // a slot that was promised to a waiter may be in another queue than p's
 	from := *l
 	l.pool = p
 	if l.endpoint == nil {

@@ -8,13 +8,13 @@ import (
 	"github.com/kzfast/kzfast/internal/upstream/outage"
 )
 
-// This file handles response statuses and resends. A 5xx never marks an endpoint down here, because a client can provoke
-// one.
+// This file handles the status codes of backend responses, and decides when a request is resent. A 5xx never marks an
+// endpoint down here, because any client can provoke one.
 
 // Responded records the status of the final response to the request or handshake of l.
 func (l *Lease) Responded(status int) {
 	l.endpoint.streakOf(l).record(status, &l.pool.picks)
-	if status != http.StatusSwitchingProtocols || l.Admission().isHandshake() { // a 101 without a handshake only means that a TCP backend has connected
+	if status != http.StatusSwitchingProtocols || l.Admission().isHandshake() { // skip the 101 that only stands for a TCP backend's connect
 		l.pool.queue.noteResponse(&l.endpoint.pacer)
 	}
 	isAuthorized := l.Admission().isSubrequest() && status/100 == 2
@@ -53,8 +53,8 @@ type errorStreak struct {
 }
 
 const (
-	// maxSkippedRounds caps how long an endpoint is skipped for its 5xx responses, since only a client can show that it
-	// has recovered.
+	// maxSkippedRounds caps how long an endpoint is skipped for its 5xx responses. It must keep getting some requests,
+	// since only those can show that it has recovered.
 	maxSkippedRounds = 16
 	// failingPenalty is added to the score of an endpoint that is skipped for its 5xx responses. If all endpoints get
 	// the penalty, their order is unchanged.

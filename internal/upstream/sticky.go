@@ -93,7 +93,7 @@ func (s Sticky) valueOf(c *session.Request) []byte {
 		return cookie(c.Fields, s.Cookie, "")
 	case s.Query != "":
 		return parameter(string(c.Query), s.Query)
-	case s.Path: // never empty, so the service's root path is a key like any other
+	case s.Path: // the path is never empty, so requests for the service's root are hashed too
 		return []byte(leadingSegments(path.Clean("/"+decoded(string(c.Subpath), url.PathUnescape)), s.Depth))
 	case s.User:
 		return []byte(c.Principal)
@@ -143,7 +143,7 @@ func sessionTag(key uint64) uint64 { return key & (1<<24 - 1) }
 
 // parseHex parses a hexadecimal number. It returns 0 for invalid input.
 func parseHex(digits []byte) uint64 {
-	if len(digits) == 0 { // ParseUint would allocate an error
+	if len(digits) == 0 { // return early, because ParseUint would allocate an error
 		return 0
 	}
 	n, err := strconv.ParseUint(string(digits), 16, 64)
@@ -277,7 +277,8 @@ func (p *Pool) RebalanceTarget(client any) *Backend {
 	if l == nil {
 		return nil
 	}
-	// A client without a key was placed by another policy, or by a release that did not save keys.
+	// Skip a client without a hash key too. It was placed by another policy, or restored from a snapshot that had no
+	// keys.
 	if !l.hasConn || !l.hasSlot || l.pool.State != p.State || l.key == 0 || l.rejected {
 		return nil
 	}

@@ -38,7 +38,8 @@ func (r *reachability) connectedWithin(d time.Duration) bool {
 	return monotonic.Now()-r.connectedAt.Load() < int64(d)
 }
 
-// suspect lets e, which is about to be marked down, keep its sticky clients until one connect timeout after began.
+// suspect starts a grace period for e, which is about to be marked down. Its sticky clients stay with it until one
+// connect timeout after began.
 func (p *Pool) suspect(e *Endpoint, began time.Time) {
 	if !e.isDown() {
 		e.suspectedUntil.Store(monotonic.Nanos(began.Add(p.connectTimeout)))

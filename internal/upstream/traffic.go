@@ -145,8 +145,8 @@ func (e *Endpoint) RecordResponse(status int, elapsed time.Duration) {
 	}
 }
 
-// HandshakeRejected counts a WebSocket handshake that was rejected with a 5xx status. Unlike Answered, it records no
-// latency.
+// HandshakeRejected counts a WebSocket handshake that was rejected with a 5xx status. Unlike [Endpoint.RecordResponse],
+// it records no latency.
 func (e *Endpoint) HandshakeRejected(status int) {
 	if status >= http.StatusInternalServerError && !e.IsRelayed() {
 		e.stats.CountServerError()
@@ -175,7 +175,8 @@ func (e *Endpoint) RecordNoResponse(err error) {
 	e.Lost(err, 1)
 }
 
-// Dropped counts a request that got no response on a new connection. Unlike Unanswered, it does not begin an outage.
+// Dropped counts a request that got no response on a new connection. Unlike [Endpoint.RecordNoResponse], it does not
+// begin an outage.
 func (e *Endpoint) Dropped() { e.errors[LostError].Add(1) }
 
 // Refused counts a failed connection attempt. Unlike [Lease.Fail], it does not mark the endpoint down.

@@ -26,7 +26,7 @@ func (p *Pool) SetView(v View) {
 		b.viewURI = v.URIs[i]
 		p.indexBackend(b.viewURI, b)
 		stats := outage.New(slog.New(slog.DiscardHandler), b.viewURI)
-		stats.Close() // the backend's own statistics log its outages
+		stats.Close() // turn off logging here, since the backend's own statistics log its outages
 		b.viewStats.CompareAndSwap(nil, stats)
 	}
 }
@@ -121,9 +121,9 @@ func (p *Pool) RestoreView(s *Snapshot) {
 	p.Restore(&Snapshot{Places: down})
 }
 
-// mayServeOtherKind reports whether a waiter that differs from blocked in Request.Framed could get an endpoint. The two
-// kinds can have separate limits, and differ in whether they accept an endpoint that is down. The caller must hold
-// q.mu.
+// mayServeOtherKind reports whether a queued client of the other service that shares the pool (see [View]) could get an
+// endpoint, although the waiter blocked could not. The two services can have separate limits, and differ in whether
+// they accept an endpoint that is down. The caller must hold q.mu.
 func (q *waitQueue) mayServeOtherKind(blocked *waiter) bool {
 	if !blocked.lane.isMixed() {
 		return false

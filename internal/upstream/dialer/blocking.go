@@ -111,7 +111,7 @@ func (c *blockingConn) abort(err error) {
 	if errors.Is(err, context.DeadlineExceeded) {
 		err = os.ErrDeadlineExceeded // the error that package net uses for a timeout
 	}
-	const loopPatience = 100 * time.Millisecond // give the loop a moment, since only it knows whether the TCP connect had finished
+	const loopPatience = 100 * time.Millisecond // wait briefly for the event loop, which knows whether the TCP connect had finished
 	time.AfterFunc(loopPatience, func() { c.end(err) })
 	c.loop.Post(func() {
 		c.end(c.wrapDialError(err))

@@ -61,7 +61,7 @@ func (p *ForwardProxy) sendConnect(t session.Transport, next *handshakingConn) s
 
 // A proxyHandshake handles a connection to a forward proxy until the response to CONNECT has arrived.
 type proxyHandshake struct {
-	session.Handler // the same as next; the interface type hides its Connected method
+	session.Handler // next, embedded as an interface so that its Connected method is not promoted
 
 	next  *handshakingConn
 	proxy *ForwardProxy

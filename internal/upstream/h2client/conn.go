@@ -16,7 +16,8 @@ const (
 	maxStreamID = 1<<31 - 1
 )
 
-// A Handler receives the events of a [Conn]. Closed is also called for EOF, and for a GOAWAY between two calls.
+// A Handler receives the events of a [Conn]. Its Closed method is also called for an EOF, and for a GOAWAY while no
+// request is in progress.
 type Handler interface {
 	session.Handler
 	// Connected is called when the server's SETTINGS have arrived. Nothing may be written earlier, so a connection that
@@ -28,7 +29,7 @@ type Handler interface {
 	// §8.7). request holds everything written so far, or is nil if that exceeded maxReplay. It is valid only until
 	// Refused returns.
 	Refused(request []byte)
-	// CanRetry reports whether the connection can be given up without loss.
+	// CanRetry reports whether the connection can be closed and redialed without losing a request.
 	CanRetry() bool
 }
 
@@ -40,7 +41,8 @@ func (ignore) StreamReset(http2.Code) {}
 func (ignore) Refused([]byte)         {}
 func (ignore) CanRetry() bool         { return true }
 
-// Scratch is memory that the connections of one loop share. The zero value is ready to use.
+// Scratch holds the buffers and counters that all HTTP/2 client connections of one event loop share. The zero value is
+// ready to use.
 type Scratch struct {
 	frames   []byte
 	response http2.Response
@@ -70,14 +72,14 @@ type Conn struct {
 	call   call
 	nextID uint32
 
-	// Sending side.
+	// These fields are the state for sending.
 	window        int64 // the connection's send window, in bytes
 	initialWindow int64 // the send window of a new stream
 	noTable       bool  // the next header block begins with [http2.NoTable]
 	ack           pingAck
 	keepalive     keepalive
 
-	// Receiving side.
+	// These fields are the state for receiving.
 	partial        *buffers.Buffer // an incomplete frame, or nil
 	partialHeaders http2.Header    // the HEADERS frame that awaits CONTINUATION; its Stream is 0 if there is none
 	block          []byte          // the incomplete header block
@@ -85,8 +87,8 @@ type Conn struct {
 	recvUsed       int // bytes of the connection's window that no WINDOW_UPDATE has returned yet
 
 	dialed     time.Time
-	handshake  time.Duration // from the dial to the server's SETTINGS
-	lastGrowth int           // growth of the last reopened window, with which the next large response starts
+	handshake  time.Duration // the time from the dial to the server's SETTINGS
+	lastGrowth int           // the extra receive window that the last large response reached; the next one starts with it
 
 	hasSettings bool // the server's first SETTINGS frame has arrived
 	isConnected bool // the handler's Connected has been called
@@ -101,7 +103,8 @@ type call struct {
 	response
 }
 
-// Open begins HTTP/2 on t, which may still be connecting. It returns the transport for h, and the handler for t.
+// Open starts an HTTP/2 client connection on t, which may still be connecting. It returns the Conn to which h writes
+// its requests, and the handler that must receive the events of t.
 func Open(t session.Transport, h Handler, o Options) (*Conn, session.Handler) {
 	c := &Conn{Filter: transport.Filter{Transport: t}, o: o, h: h, nextID: 1, window: http2.FirstWindow, initialWindow: http2.FirstWindow}
 	c.dialed = time.Now()
@@ -116,7 +119,8 @@ func Open(t session.Transport, h Handler, o Options) (*Conn, session.Handler) {
 // frames returns the buffer for the next write, which begins with the acknowledgment of a PING if one is due.
 func (c *Conn) frames() []byte { return c.ack.appendTo(c.o.Scratch.frames[:0]) }
 
-// send writes what has been appended to the result of frames.
+// send writes the encoded frames to the server. The slice must be one that [Conn.frames] has returned, with frames
+// appended.
 func (c *Conn) send(frames []byte) {
 	c.o.Scratch.frames = frames
 	if len(frames) > 0 && !c.isClosed {
@@ -148,7 +152,7 @@ func (c *Conn) SetHandler(h session.Handler) {
 	}
 }
 
-// Close implements [session.Transport], as the following methods do.
+// Close implements [session.Transport].
 func (c *Conn) Close() {
 	c.goAway(http2.NoError)
 	c.Transport.Close()

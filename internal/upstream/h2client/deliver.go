@@ -3,8 +3,8 @@ package h2client
 import "github.com/kzfast/kzfast/internal/util/buffers"
 
 const (
-	// maxPiece is the most bytes delivered to the handler at once, so that it can pause as it would on a socket. It is
-	// large enough for one read plus the partial frame that the read completes.
+	// maxPiece is the maximum number of bytes delivered to the handler at once, so that it can pause as it would on a
+	// socket. It is large enough for one read plus the partial frame that the read completes.
 	maxPiece = 84 << 10
 	// maxTail is the largest remainder of a complete response that is delivered even to a paused handler, so that the
 	// connection becomes free for another call.
@@ -36,7 +36,7 @@ func (c *Conn) deliverPiece() {
 	k.closeChunk()
 	id, text, start := k.id, k.text, k.delivered
 	end := min(start+maxPiece, len(text.B))
-	k.text, k.delivered = nil, 0 // the handler may end the call while it uses the text
+	k.text, k.delivered = nil, 0 // detach the buffer, since the handler may end the call while it reads the data
 	c.h.Data(text.B[start:end])
 	if k.id == id && end < len(text.B) {
 		k.text, k.delivered = text, end

@@ -11,7 +11,7 @@
 // While the handler has paused, the response waits here and its window stays shut. The socket is always read, so that the
 // server's PING and GOAWAY frames get through behind a slow client. The window grows only while the handler keeps up.
 //
-// The part of a request that the server's window does not admit waits here too, and Over reports that.
+// The part of a request that the server's window does not admit waits here too, and Congested reports that.
 //
 // Nothing here starts a goroutine or blocks.
 package h2client

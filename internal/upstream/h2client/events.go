@@ -19,7 +19,7 @@ type events struct{ c *Conn }
 // Connected starts the timeout for the server's SETTINGS once the transport has connected.
 func (e events) Connected() { e.c.SetTimeout(e.c.o.Timeout) }
 
-// Data implements [session.Handler], as the following methods do.
+// Data implements [session.Handler]. It decodes the server's frames, and notifies the Conn's handler.
 func (e events) Data(p []byte) {
 	c := e.c
 	if c.isClosed {
@@ -52,10 +52,11 @@ func (e events) Timeout() {
 	e.c.end(os.ErrDeadlineExceeded)
 }
 
-// CanRepeat tells the transport that no request has been sent yet.
+// CanRepeat reports whether no request has been sent yet, so that the transport may redial safely.
 func (e events) CanRepeat() bool { return !e.c.isConnected }
 
-// CanRetry tells the transport whether the connection can be given up when its server is silent.
+// CanRetry reports whether the transport may abandon the connection to a silent server, because no request would be
+// lost.
 func (e events) CanRetry() bool { return e.c.h.CanRetry() }
 
 // ReadsToEnd asks the transport to deliver a response or a GOAWAY even if the server closed without reading the

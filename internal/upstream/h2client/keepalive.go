@@ -10,14 +10,15 @@ import (
 	"github.com/kzfast/kzfast/internal/session"
 )
 
-// The kernel of a frozen server still answers TCP's keepalive probes, so only a PING can tell it from a quiet one. gRPC servers
-// disconnect a client that pings too often, or between calls.
+// The kernel of a frozen server still answers TCP keepalive probes, so only an HTTP/2 PING can tell a frozen server
+// from an idle one. PINGs are sent sparingly and only during a call, because gRPC servers disconnect a client that
+// pings too often or between calls.
 
 const (
 	// permittedPingInterval is the shortest interval that gRPC servers permit by default.
 	permittedPingInterval = 5 * time.Minute
-	// pingChecks is the number of consecutive timers into which the ping timeout is split, so that a stall of our own
-	// loop uses up only one of them.
+	// pingChecks is the number of consecutive timers into which the ping timeout is split. A stall of our own event
+	// loop then uses up only one of them, and is not mistaken for a dead server.
 	pingChecks = 4
 )
 
@@ -27,13 +28,13 @@ var (
 	ErrTooManyPings = errors.New("it permits fewer keepalive pings (too_many_pings)")
 )
 
-// keepalive is the state of our own pings.
+// keepalive tracks the PINGs with which a connection checks that its server is alive.
 type keepalive struct {
 	stopTimer  func()        // cancels the keepalive timer; nil while none is set
 	readAt     time.Time     // when the server last sent anything
 	interval   time.Duration // the ping interval in effect when the latest PING was sent
 	checksLeft int           // timers left until the PING times out; 0 if none is outstanding
-	mark       int64         // the transport's Backlog mark at the latest check
+	mark       int64         // the socket's send progress at the latest check, from Backlog
 }
 
 func (k *keepalive) stop() {
@@ -103,7 +104,8 @@ func (c *Conn) awaitPingAck() {
 	c.end(ErrPingTimeout)
 }
 
-// onTooManyPings slows down the pings of all connections that share the [Scratch], before their calls are lost too.
+// onTooManyPings handles a server's complaint about too many PINGs. It lengthens the ping interval of all connections
+// that share the [Scratch], so that the server does not close them too.
 func (c *Conn) onTooManyPings() error {
 	s := c.o.Scratch
 	s.minPingInterval = max(s.minPingInterval, 2*c.keepalive.interval, permittedPingInterval)

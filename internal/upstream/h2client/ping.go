@@ -5,11 +5,11 @@ import (
 	"github.com/kzfast/kzfast/internal/session"
 )
 
-// gRPC servers answer each DATA frame with a PING, to estimate the bandwidth. Acknowledging it at once would take a third
-// system call for every two that carry messages. So during a call, the acknowledgment waits for the next frames that
-// we send, or for the next tick.
+// gRPC servers answer each DATA frame with a PING, to estimate the bandwidth. Acknowledging each at once would add 50%
+// more system calls. So during a call, the acknowledgment is sent with our next frames, or at the next tick of the
+// event loop.
 
-// A pingAck is an acknowledgment that has yet to be sent.
+// A pingAck is the acknowledgment of a server's PING that has yet to be sent.
 type pingAck struct {
 	payload  [8]byte
 	isDue    bool
@@ -34,7 +34,7 @@ func (c *Conn) onPing(h http2.Header, p []byte) error {
 	c.sendAck()
 	c.ack.payload, c.ack.isDue = [8]byte(p), true
 	switch {
-	case c.call.id == 0, c.isDraining: // a server that is shutting down waits for the acknowledgment
+	case c.call.id == 0, c.isDraining: // acknowledge at once, since a server that is shutting down waits for it
 		c.sendAck()
 	case !c.ack.hasTimer:
 		c.ack.hasTimer = true

@@ -9,9 +9,9 @@ import (
 )
 
 const (
-	// maxReplay is how many bytes of a request are kept in case the server refuses it.
+	// maxReplay is how many bytes of a request are buffered so that it can be resent if the server refuses the stream.
 	maxReplay = 256 << 10
-	// maxData is the payload with which a DATA frame fills a TLS record.
+	// maxData is the largest DATA payload that the client sends. With its header, such a frame fills one TLS record.
 	maxData = http2.MinFrame - http2.HeaderLen
 	// maxWrite is the number of batched bytes at which the scratch buffer is flushed to the transport.
 	maxWrite = 48 << 10
@@ -118,7 +118,8 @@ func (c *Conn) appendData(out, data []byte, isLast bool) (_ []byte, n int) {
 	return out, n
 }
 
-// sendQueued sends what the windows admit now, and tells the handler when it may write again.
+// sendQueued sends as much of the queued request body as flow control allows, and tells the handler when it may write
+// again.
 func (c *Conn) sendQueued() {
 	k := &c.call
 	if k.queue.Len() == 0 {

@@ -5,11 +5,12 @@ import (
 	"github.com/kzfast/kzfast/internal/util/buffers"
 )
 
-// maxInterim is how many 1xx responses may precede the final one. Flow control does not bound them.
+// maxInterim is how many 1xx responses may precede the final response. The limit is needed because flow control does
+// not apply to headers.
 const maxInterim = 8
 
-// sizeLine is the placeholder for the size line of a chunk that is still growing. It has enough digits for
-// maxStreamWindow.
+// sizeLine is a placeholder for the size line of an HTTP/1.1 chunk, which is filled in when the chunk is complete. It
+// has enough digits for maxStreamWindow.
 const sizeLine = "000000\r\n"
 
 // errLength reports a malformed response (RFC 9113 §8.1.1). The check must happen here, because the response is passed

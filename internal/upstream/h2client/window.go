@@ -6,9 +6,10 @@ import (
 	"github.com/kzfast/kzfast/internal/httpproto/http2"
 )
 
-// A call receives at most one window in each round trip, and a whole window may have to wait here for a slow client. So the
-// window follows the rate at which the handler takes the response. The unit of time is the handshake of the connection, which
-// took at least two round trips. If a busy machine has prolonged it, that costs memory within maxGrowth, and nothing else.
+// This file sizes the receive window of a call. A small window limits throughput to one window per round trip, while a
+// large one may have to be buffered for a slow client. So the window follows the rate at which the handler consumes the
+// response. Time is measured in multiples of the connection's setup time, which is at least two round trips. If a busy
+// machine has inflated that time, windows only grow larger than needed, within maxGrowth.
 
 const (
 	// streamWindow is the initial and minimum receive window of a call, in bytes.
@@ -16,10 +17,12 @@ const (
 	// maxStreamWindow is the maximum receive window of a call. It is below the limit of a client's send queue, because
 	// all buffered data moves to that queue if the server closes.
 	maxStreamWindow = 8 << 20
-	// maxGrowth is by how many bytes the windows of all calls that share a [Scratch] may exceed streamWindow.
+	// maxGrowth is the total number of bytes by which the receive windows of an event loop's calls may exceed
+	// streamWindow.
 	maxGrowth = 64 << 20
 
-	// A window doubles if it is reopened within growWithin handshakes, and halves if that takes more than shrinkAfter.
+	// A receive window doubles if it is used up within growWithin times the connection's setup time, and halves if that
+	// takes more than shrinkAfter times as long.
 	growWithin  = 2
 	shrinkAfter = 8
 )
@@ -35,7 +38,8 @@ func (w *recvWindow) size() int { return streamWindow + w.growth }
 
 func (w *recvWindow) isHalfUsed() bool { return w.used >= w.size()/2 }
 
-// reopenWindow resizes the window and opens it fully. The handler must have taken all that has arrived.
+// reopenWindow resizes the call's receive window and opens it fully. The handler must have consumed all data received
+// so far.
 func (c *Conn) reopenWindow() {
 	w, change := &c.call.recv, 0
 	now := time.Now() // the loop's clock is too coarse

@@ -18,7 +18,7 @@ const (
 
 const (
 	historyWindow   = time.Minute      // how long samples are kept: the "last minute" that operators are shown
-	confirmGap      = 2 * time.Second  // failures this far apart, with no success between, mean Down rather than a blip
+	confirmGap      = 2 * time.Second  // failures this far apart, with no success between them, mean that the backend is Down
 	minFlapGap      = 3 * time.Second  // flaps closer than this count as one, since a restart under load causes several
 	minFlaps        = 3                // the minimum number of flaps for Unsteady; a deploy and its rollback cause two
 	minServerErrors = 3                // the minimum number of 5xx responses for Faulty, since a client can provoke one
@@ -58,7 +58,7 @@ type HealthHistory struct {
 	lastTotals Totals // the counters at the previous reading
 }
 
-// Totals are the counters of a backend since the process started.
+// Totals holds the cumulative success, failure and latency counters of a backend since the process started.
 type Totals struct {
 	Worked, Failed, Lost uint64    // the numbers of successes, failures and broken connections
 	Probes               [2]uint64 // the numbers of failed and of successful probes

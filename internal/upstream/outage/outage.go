@@ -148,7 +148,7 @@ func (b *Stats) logFailures() {
 	} else {
 		b.logger().Warn("back end failed", attrs...)
 		b.isLogged = b.inOutage.Load()
-		if !b.isLogged && !isOverload(b.err) && !b.since.IsZero() { // the outage is over already; since is zero for an overload restored from a snapshot
+		if !b.isLogged && !isOverload(b.err) && !b.since.IsZero() { // log the recovery if the outage has already ended; an overload is no outage
 			b.logRecovery()
 		}
 	}
@@ -167,7 +167,7 @@ func FormatElapsed(since time.Time) string { return time.Since(since).Round(logP
 // An Impact says what [Stats.Record] does with a failure.
 type Impact uint8
 
-// The impacts, from least to greatest.
+// The values of Impact, from least to most severe.
 const (
 	Noted    Impact = iota // the failure is only stored as the last error
 	Unlogged               // the failure also begins an outage

@@ -59,7 +59,7 @@ func (b *Stats) snapshot() KeptBackEnd {
 // Restore loads the saved statistics into the backends with the same URIs.
 func Restore(list []*Stats, saved []KeptBackEnd) {
 	byURI := make(map[string]*KeptBackEnd)
-	for i := range slices.Backward(saved) { // of several entries with one URI, the first wins
+	for i := range slices.Backward(saved) { // iterate backward, so that the first entry wins if several have the same URI
 		byURI[secrets.Hide(saved[i].URI)] = &saved[i]
 	}
 	for _, b := range list {

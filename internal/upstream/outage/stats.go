@@ -72,7 +72,7 @@ func (f *failure) describe() (reason string, at time.Time, reproducible bool) {
 	return f.reason, f.at, f.reproducible
 }
 
-// Connected counts a new connection and the time that it elapsed to establish. Call Ended when it closes.
+// Connected counts a new connection, which took elapsed to establish. Call Ended when it closes.
 func (b *Stats) Connected(elapsed time.Duration) {
 	b.open.Add(1)
 	b.connectTimes.Add(elapsed)
@@ -185,8 +185,8 @@ func (b *Stats) Summary() Summary {
 	return f
 }
 
-// OutcomeCounts returns the numbers of successes, of failures, and of connections that broke after counting as a success. An
-// upgrade resets them.
+// OutcomeCounts returns the numbers of successes, of failures, and of connections that broke after counting as a
+// success. A binary upgrade resets the counts.
 func (b *Stats) OutcomeCounts() (worked, failed, lost uint64) {
 	return b.worked.Load(), b.failed.Load(), b.lost.Load()
 }
