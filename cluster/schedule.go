@@ -114,7 +114,7 @@ func (h *healer) beginJoin(c *candidate, now time.Time) {
 	}
 	h.joins++
 	c.joining, c.isOpen, c.tried = true, false, now
-	source := c.source() // read it now, because a successful join changes the source to "member"
+	source := c.source() // read it now, because a successful join changes the source to "rejoin"
 	h.wg.Go(func() {
 		err := h.join(c.addr)
 		h.mu.Lock()
