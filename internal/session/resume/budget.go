@@ -11,11 +11,13 @@ import (
 type Budget interface {
 	// ReserveBytes adds n to the total size of the send queues; n may be negative.
 	ReserveBytes(n int)
-	// QueuedBytes returns that total, and the limit above which a connection that needs more is reset.
+	// QueuedBytes returns the total size of the send queues, and its limit. Above the limit, a connection that needs
+	// more memory is reset.
 	QueuedBytes() (used, limit int64)
-	// ReserveConns adds n absent clients to the connection count; n may be negative.
+	// ReserveConns adds n to the connection count, for sessions whose clients are disconnected but may resume. n may be
+	// negative.
 	ReserveConns(n int)
-	// Overbooked reports whether absent clients keep the member above its connection limit.
+	// Overbooked reports whether sessions of disconnected clients keep the gateway above its connection limit.
 	Overbooked() bool
 }
 
@@ -25,8 +27,8 @@ type pressure uint8
 
 const (
 	relaxed   pressure = iota
-	halfSpent          // above one half; streams keep less history
-	scarce             // above three quarters; waiting sessions are evicted
+	halfSpent          // more than half is in use, so streams keep less history
+	scarce             // more than three quarters is in use, so sessions that wait for a client are evicted
 	spent
 )
 
@@ -42,7 +44,8 @@ func (r *Registry) pressure() pressure {
 	return relaxed
 }
 
-// charge sets the number of bytes that c holds of the memory budget. It reports whether that number has grown.
+// charge sets the number of bytes that the session c is charged to the memory budget. It reports whether that number
+// has grown.
 func (c *core) charge(bytes int) (grown bool) {
 	delta := bytes - int(c.charged)
 	if delta == 0 {
@@ -55,8 +58,8 @@ func (c *core) charge(bytes int) (grown bool) {
 	return delta > 0
 }
 
-// account charges bytes to s, and evicts waiting sessions to make room. That may end s itself, if it has been absent
-// longest or nothing else is left to evict.
+// account sets the memory charged to s to the given number of bytes, and evicts waiting sessions if memory is scarce.
+// That may end s itself, if its client has been disconnected longest or nothing else is left to evict.
 func account(s Session, bytes int) {
 	c := s.common()
 	if !c.charge(bytes) {
@@ -68,12 +71,13 @@ func account(s Session, bytes int) {
 	}
 }
 
-// evictWhileScarce evicts waiting sessions while memory is scarce, in the order of their ranks over all loops.
+// evictWhileScarce evicts sessions that are waiting for their clients until memory is no longer scarce. All loops evict
+// in one common order; see [wait.rank].
 func (t *Table) evictWhileScarce() {
 	for p := t.registry.pressure(); p >= scarce; p = t.registry.pressure() {
 		if other := t.registry.tableWithOldest(); other != t {
 			other.postShed()
-			if p != spent { // above the limit, there is no time to wait for the other loop
+			if p != spent { // leave it to the other loop, unless the limit is already exceeded
 				return
 			}
 		}

@@ -12,7 +12,7 @@ import (
 // sent the secret or has proved it. A backend knows neither, so it cannot forge a control message.
 const controlMark = "\uf0ff"
 
-// The letters that identify control messages, each with its fields.
+// The letters that identify the control messages of a resumable WebSocket. The comments list each message's fields.
 const (
 	letterGreeting = 'S' // SECRET ID WINDOW GRACE_MS
 	letterPrompt   = 'R' // [SILENCE_MS]; asks a resuming client for its secret
@@ -23,7 +23,8 @@ const (
 	letterLost     = 'X' // CODE REASON
 )
 
-// maxControl is the maximum size of a control message, in bytes. The longest one has a close reason of 123 bytes.
+// maxControl is the maximum size of a control message, in bytes. It has room for the longest one, which carries a close
+// reason of up to 123 bytes.
 const maxControl = 256
 
 // A control is a parsed control message from a client.

@@ -9,16 +9,17 @@ import (
 )
 
 // With kz:client.credentials set to "any", a resume request must repeat the login headers of the first request, and any
-// one of its cookies whose value looks random, whatever its name. Each such cookie is stored as a separate alternative,
-// so release 1.4.0 enforces the same rule after a rollback.
+// one of its cookies whose value looks random, whatever its name. Each such cookie is stored as a separate alternative
+// in [Credentials]. Release 1.4.0 understands that form too, so a rollback to it keeps the rule in force.
 
 const (
-	maxLoginHeaders = 8 // per request
-	// maxAnyLen is the length of [Credentials] at which a response stops adding alternatives.
+	maxLoginHeaders = 8 // the most login headers of one request that are recorded
+	// maxAnyLen caps the length of [Credentials], in bytes. Beyond it, the cookies that a response sets add no more
+	// alternatives.
 	maxAnyLen = 16 * maxCredentials * digestLen
 
 	minRandomLen = 12 // the minimum length of a word that looks random
-	minSwitches  = 4  // the minimum number of character class changes in such a word; see isSwitch
+	minSwitches  = 4  // the fewest character class changes in a word that looks random; see isSwitch
 )
 
 // appendAny appends the credentials for the rule "any" to c, which must be empty. If the request has neither an
@@ -87,9 +88,9 @@ func isDigit(c byte) bool { return '0' <= c && c <= '9' }
 func isLower(c byte) bool { return 'a' <= c && c <= 'z' }
 func isUpper(c byte) bool { return 'A' <= c && c <= 'Z' }
 
-// WithResponse returns c updated for the Set-Cookie headers of the first response. With the rule "any", a new cookie
-// counts only as a replacement for a bound one: it must have the same name, or look random while the response deletes a
-// bound cookie.
+// WithResponse returns c updated for the Set-Cookie headers of the first response. With the rule "any", a new cookie is
+// accepted only as a replacement for a cookie in c. It must have the same name, or look random while the response
+// deletes a cookie in c.
 func (c Credentials) WithResponse(response []http1.Field, rule *mode.Credentials) Credentials {
 	if !rule.Any {
 		return c.WithCookiesOf(response)
@@ -116,7 +117,8 @@ func (c Credentials) WithResponse(response []http1.Field, rule *mode.Credentials
 	return c
 }
 
-// withReplaced adds a copy of each alternative that contains a name in old, with the digest d in place of those names.
+// withReplaced returns c with additional alternatives in which the digest d replaces the credentials named in old. It
+// adds one for each existing alternative that contains such a name.
 func (c Credentials) withReplaced(old, d Credentials) Credentials {
 	for set := range bytes.SplitSeq(c, alternative) {
 		var kept Credentials

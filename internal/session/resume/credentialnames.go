@@ -16,13 +16,14 @@ var (
 	loginWords = []string{"sess", "auth", "token", "jwt", "login", "logged", "identity", "aspnetcore.cookies"}
 	loginNames = []string{"id", "uid", "user", "userid", "user_id", "username"}
 
-	// Analytics, load balancers and forgery protection change their cookies at any time, and may use a login word.
+	// Cookies with these names never count as a login, even if they contain a login word. They belong to analytics,
+	// load balancers and CSRF protection, which may change them at any time.
 	volatilePrefixes = []string{"_ga_", "_gat_", "_gcl_", "_hj", "_uet", "_pk_", "_dd_", "__cf", "__stripe", "ph_", "mp_", "amp_", "ajs_", "intercom-", "awsalb"}
 	volatileNames    = []string{"_ga", "_gat", "_gid", "_fbp", "_clck", "_clsk", "ai_session"}
 	volatileWords    = []string{"csrf", "xsrf", "gwha-"} // "gwha-" is the cookie of kzfast's balancer
 
 	preferenceWords   = []string{"theme", "locale", "language", "consent", "prefer", "sidebar"}
-	preferenceEndings = []string{"lang", "pref", "prefs"} // suffixes only, since a product's name may contain them
+	preferenceEndings = []string{"lang", "pref", "prefs"} // matched only as suffixes, since they may occur inside other words
 )
 
 // A cookieClass is how likely a cookie is to hold a login, going by its name.

@@ -26,7 +26,7 @@ type digest [digestLen]byte
 const (
 	nameHashLen    = 4
 	digestLen      = nameHashLen + 12
-	maxCredentials = 64  // per request
+	maxCredentials = 64  // the most credentials of one request that are recorded
 	maxNameLen     = 256 // bytes of a name that are examined
 	maxCookies     = 512 // cookies examined per request; browsers keep at most 180 for a site
 )
@@ -82,9 +82,9 @@ func splitPair(pair []byte) (name, value []byte) {
 	return bytes.TrimSpace(name), bytes.TrimSpace(value)
 }
 
-// Append appends the credentials that rule selects from a request. user is the user that a realm has logged in, or "".
-// For such a user only explicitly configured credentials are bound: [Session.Verify] compares the user instead, so the
-// client is free to refresh its token.
+// Append appends the credentials that rule selects from a request. user is the name of the user that the gateway has
+// authenticated, or "". For such a user, only explicitly configured credentials are recorded: [Session.Verify] compares
+// the user name instead, so the client is free to refresh its token.
 func (c Credentials) Append(head *http1.Request, user string, rule *mode.Credentials) Credentials {
 	if !rule.Explicit && user != "" {
 		return c
@@ -101,9 +101,9 @@ func (c Credentials) Append(head *http1.Request, user string, rule *mode.Credent
 	return c
 }
 
-// WithCookiesOf returns c updated for the Set-Cookie headers of the first response. If a bound cookie gets a new value,
-// both values are accepted. If a bound cookie is deleted, the login cookies that the response sets may replace it. If
-// the response sets none, it counts as a logout.
+// WithCookiesOf returns c updated for the Set-Cookie headers of the first response. If a cookie in c gets a new value,
+// both values are accepted. If the response deletes a cookie in c, the login cookies that it sets may replace that
+// cookie. A deletion without a new login cookie counts as a logout.
 func (c Credentials) WithCookiesOf(response []http1.Field) Credentials {
 	var deleted, logins Credentials
 	for _, f := range response {
@@ -140,7 +140,7 @@ func (c Credentials) WithCookiesOf(response []http1.Field) Credentials {
 
 // hasExpired reports whether the attributes of a Set-Cookie delete the cookie.
 func hasExpired(attributes []byte) bool {
-	// net/http rejects some names and values that browsers accept.
+	// Parse with a dummy name and value, because net/http rejects some that browsers accept.
 	c, err := http.ParseSetCookie("a=b;" + string(attributes))
 	return err == nil && (c.MaxAge < 0 || c.MaxAge == 0 && !c.Expires.IsZero() && c.Expires.Before(time.Now()))
 }

@@ -10,19 +10,20 @@ import (
 	"github.com/kzfast/kzfast/internal/session"
 )
 
-// A session whose client is absent counts toward the connection limits, but gives up its slot when another client needs
-// it. Without resumption, that slot would be free.
+// A session whose client is disconnected counts toward the connection limits, but gives up its slot when another client
+// needs it. Enabling resumption therefore never locks out a client that would otherwise be admitted.
 
 // AnyClient is the key for [Registry.Displace] that matches every absent session.
 const AnyClient = 1
 
-// reviewInterval is how often an absent session checks whether a queued client needs its backend connection. The queued
-// client is only delayed by the interval, and a short disconnect does not lose the session.
+// reviewInterval is how often a session without a client checks whether a queued client needs its backend connection.
+// The interval only delays the queued client, and lets the session survive a short disconnect.
 const reviewInterval = 2 * time.Second
 
 // A SlotHolder is the service's side of a session that counts toward kz:connect.maximum.
 type SlotHolder interface {
-	// PromiseSlot reports whether a queued client needs the slot. If so, the session must end.
+	// PromiseSlot reports whether a queued client needs the session's backend connection slot. If so, the session must
+	// end.
 	PromiseSlot() bool
 }
 
@@ -79,7 +80,8 @@ func (a *absence) end() {
 
 var errDisplaced = errors.New("absent, and another client needed its place at a connection limit")
 
-// displace ends the session, even if its client has just resumed, because its slot has been given away.
+// displace ends the session because its connection slot has been given to another client. It does so even if the
+// session's own client has just resumed.
 func (a *absence) displace() {
 	if c := a.session.common(); c.State != session.StateEnded {
 		c.options.Stats.Displaced.Add(1)
@@ -88,8 +90,9 @@ func (a *absence) displace() {
 	}
 }
 
-// Displace ends the longest absent session under each of the keys, and reports whether it did. It ends none unless
-// every key has an absent session. It is safe for any goroutine; the sessions end asynchronously, on their loops.
+// Displace frees a slot under each of the connection limits that keys identify, by ending the session whose client has
+// been disconnected longest. It ends none and reports false unless every key has such a session. It is safe for any
+// goroutine; the sessions end asynchronously, on their loops.
 func (r *Registry) Displace(keys ...uint64) bool {
 	taken := r.absences.take(keys)
 	for _, a := range taken {

@@ -28,7 +28,7 @@ type lineState uint8
 const (
 	atLineStart lineState = iota
 	inFieldName
-	inFieldValue // also in a comment inside an event
+	inFieldValue // in a field's value, or in a comment inside an event
 	inKeepAlive  // in a comment between events
 )
 
@@ -37,8 +37,8 @@ type lineKind uint8
 
 const (
 	noLine        lineKind = iota
-	eventLine              // sent, and stored for replay
-	keepAliveLine          // sent, but not stored
+	eventLine              // part of an event: sent to the client, and stored for replay
+	keepAliveLine          // a comment between events: sent to the client, but not stored
 	droppedLine            // a blank line that is replaced, or left out
 )
 
@@ -56,7 +56,7 @@ const bom = "\xef\xbb\xbf"
 
 // parse parses the next piece of the body, and writes the result to out.
 func (p *eventParser) parse(in []byte, out eventSink) {
-	run := 0 // in[:run] belongs to the block, and has not been passed on
+	run := 0 // in[:run] is event data that has not been written to out yet
 	flush := func(last bool) {
 		if run > 0 {
 			out.writeEvent(in[:run], last)
@@ -78,7 +78,7 @@ func (p *eventParser) parse(in []byte, out eventSink) {
 			}
 			in = in[1:]
 		case p.skipsBOM(c):
-			if p.SentID { // after a priming event, the BOM would become part of a field name
+			if p.SentID { // drop the BOM: after the gateway's own first event, it would corrupt a field name
 				in = in[1:]
 			} else {
 				run++
@@ -103,7 +103,7 @@ func (p *eventParser) parse(in []byte, out eventSink) {
 			out.endWithID(p.eol())
 			p.SentID, in = true, in[1:]
 			p.endBlock(c, droppedLine)
-		case p.addsIDs() && !p.HasField: // some clients treat an empty block after an ID as an event without data
+		case p.addsIDs() && !p.HasField: // drop this blank line, which some clients would take for an empty event
 			flush(false)
 			in = in[1:]
 			p.endBlock(c, droppedLine)
@@ -135,7 +135,7 @@ func (p *eventParser) skipsBOM(c byte) bool {
 	case c == bom[p.BOM]:
 		p.BOM++
 		return true
-	case p.BOM > 0: // the partial BOM was the start of an unknown field's name
+	case p.BOM > 0: // not a BOM after all, but the start of an unknown field's name
 		p.Line, p.HasField = inFieldValue, true
 	}
 	p.BOM = uint8(len(bom))
@@ -183,7 +183,7 @@ func (p *eventParser) endBlock(c byte, kind lineKind) {
 
 // lineEnd returns the index of the first CR or LF, or len(in).
 func lineEnd(in []byte) int {
-	const span = 256 // without spans, a stream with only CRs would be searched to its end for an LF at each line
+	const span = 256 // search in spans, so that a stream with only CRs does not take quadratic time
 	for at := 0; at < len(in); at += span {
 		part := in[at:min(at+span, len(in))]
 		lf := bytes.IndexByte(part, '\n')

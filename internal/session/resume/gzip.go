@@ -7,16 +7,17 @@ import (
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 )
 
-// An HTTP runtime decodes Content-Encoding before a client library sees the bytes, and cannot continue decoding on
-// another connection. So a library that decodes gzip itself gets the backend's compressed body with the coding moved
-// into Content-Type, and counts compressed bytes. The gateway's own compression does not need this, because it restarts
-// with each resume request.
+// Browsers and HTTP libraries decode Content-Encoding before our client library sees the bytes, and cannot continue
+// decoding on another connection. A client library that decodes gzip itself therefore gets the backend's compressed
+// body with the coding named in Content-Type instead, and counts compressed bytes. The gateway's own compression does
+// not need this, because it restarts with each resume request.
 
-// DecodesHeader is the request header in which a [BeginBytes] client lists what it handles itself: "gzip", and
-// "location" for [HideRedirect].
+// DecodesHeader is the request header in which the client of a resumable byte stream lists its capabilities: "gzip" if
+// it decompresses the body itself, and "location" if it understands [HideRedirect].
 const DecodesHeader = "Kz-Decodes"
 
-// gzipSuffix marks a gzip body in Content-Type, which a page can read no matter what a proxy does to the CORS headers.
+// gzipSuffix is appended to Content-Type to mark a gzip body. Content-Type is used because a web page can always read
+// it, even if a proxy changes the CORS headers.
 const gzipSuffix = "; kz-coding=gzip"
 
 func decodesGzip(head *http1.Request) bool {

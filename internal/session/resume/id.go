@@ -10,7 +10,7 @@ import (
 // An ID identifies a session. It is not secret, and may appear in URLs and logs.
 type ID struct {
 	Owner uint64 // the instance number of the owning member; 0 without a cluster
-	Key   uint64 // the shard, which identifies the loop, in the high 32 bits; the rest is random
+	Key   uint64 // the high 32 bits are the shard, which identifies the loop; the rest is random
 }
 
 func shardOf(key uint64) uint32 { return uint32(key >> 32) }

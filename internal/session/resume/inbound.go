@@ -13,8 +13,8 @@ import (
 // paused, because it also carries acknowledgements. The window bounds how much can arrive meanwhile.
 
 const (
-	// messageOverhead is added to the payload size in the cost of a message, so that the window also bounds empty
-	// messages.
+	// messageOverhead is the number of bytes that each message takes of the flow-control window in addition to its
+	// payload, so that the window also bounds the number of empty messages.
 	messageOverhead = 16
 	// ackDelay is the longest time for which an acknowledgement is delayed, so that it covers more messages.
 	ackDelay = 4 * time.Second
@@ -28,7 +28,7 @@ const (
 type inbox struct {
 	records              *buffers.Buffer
 	head, waiting, whole int
-	cost                 int // the total cost of the messages from the offset waiting on
+	cost                 int // the window space used by the messages whose delivery has not begun
 }
 
 func (in *inbox) size() int {
@@ -38,7 +38,7 @@ func (in *inbox) size() int {
 	return cap(in.records.B)
 }
 
-// costOf returns what f adds to the cost of its message.
+// costOf returns how many bytes of the flow-control window the frame f uses.
 func costOf(f *wsproto.Frame) int {
 	if f.Start() && f.Op != wsproto.OpContinuation {
 		return messageOverhead + len(f.Data)
@@ -132,14 +132,14 @@ func (s *Socket) resumeLink() {
 	}
 }
 
-// dropInbox discards the inbox. Its buffer is left to the garbage collector, since the service may still be reading a
-// record. If the inbox had paused the link, reading resumes, or a disconnect would go unnoticed.
+// dropInbox discards the inbox. Its buffer is not returned to the pool, because the service may still be reading from
+// it. If the inbox had paused the client's connection, reading resumes, so that a disconnect is noticed.
 func (s *Socket) dropInbox() {
 	s.in = nil
 	s.resumeLink()
 }
 
-// cutInbox drops the records from offset on. offset is inbox.waiting or inbox.whole.
+// cutInbox drops all buffered frames at or after offset, which must be inbox.waiting or inbox.whole.
 func (s *Socket) cutInbox(offset int) {
 	in := s.in
 	replay.Records(in.records.B[offset:]).Each(func(f *wsproto.Frame) { in.cost -= costOf(f) })

@@ -10,7 +10,7 @@ import (
 func (s *Socket) onClientEnd(code wsproto.Code, reason []byte) {
 	s.Ends(session.ByClient)
 	if s.is(opening) {
-		s.taken-- // it was a Close frame, which the client does not count
+		s.taken-- // this end message stands for a Close frame, which the client does not count
 	} else {
 		s.acknowledge()
 	}
@@ -43,7 +43,7 @@ func (s *Socket) confirmEnd(code wsproto.Code, reason []byte) {
 	s.transmitAll()
 	switch s.end(code, reason); {
 	case s.link == nil && s.In.Messages > 0 && s.recv.Pair() != nil:
-		// A resuming client must not get a confirmation that the backend never gave.
+		// The client is gone, and the backend never confirmed its messages. Report an abnormal close if it resumes.
 		s.code = wsproto.CodeAbnormal
 	case s.link == nil:
 	case s.is(opening):

@@ -13,10 +13,10 @@ import (
 const (
 	// slowestLink is the lowest rate at which a client is assumed to receive a message, in bytes per second.
 	slowestLink = 4 << 10
-	// clientAckTime is the time in which a client acknowledges a message that it has received.
+	// clientAckTime is the longest that a client may take to acknowledge a message that it has received.
 	clientAckTime = 5 * time.Second
-	// maxExtensions limits how often the wait for a closing client without visible progress is extended by noticeTime.
-	// It amounts to 10 minutes.
+	// maxExtensions limits how often the close timeout is extended by noticeTime for a client whose progress cannot be
+	// seen. The extensions add up to 10 minutes.
 	maxExtensions = 20
 
 	never time.Duration = math.MaxInt64
@@ -29,8 +29,8 @@ func (l *socketLink) ReportProgress(next int64) {
 	s.sendControl(websocket.AppendNextMessageSize(appendNumber(appendSecretTag(s.table.scratch[:0], letterAck, &s.secret), s.taken), next))
 }
 
-// SilenceLimits implements [websocket.LinkReceiver]. A silent client keeps its link during the grace period, so any
-// byte from the client ends that period.
+// SilenceLimits implements [websocket.LinkReceiver]. The limit includes the grace period: a silent client keeps its
+// connection meanwhile, and recovers by sending any byte.
 func (l *socketLink) SilenceLimits(link *websocket.Conn) (ping, limit time.Duration) {
 	s := (*Socket)(l)
 	ping, limit = s.options.Silence*3/4, s.options.Silence+s.options.Grace
@@ -51,7 +51,7 @@ func (l *socketLink) SilenceLimits(link *websocket.Conn) (ping, limit time.Durat
 // busyLimit returns the silence limit for a client whose Ping is queued behind messages. The client acknowledges
 // messages as they arrive, so the limit only has to allow for the transfer of the longest one.
 func (s *Socket) busyLimit(limit time.Duration) time.Duration {
-	// The size of an oversized message is unknown.
+	// Set no limit while an oversized message is in flight, because its size is unknown.
 	if s.acked < s.out.First() || s.is(linkInMessage) && s.out.PartialLen() == 0 {
 		return never
 	}
@@ -59,9 +59,9 @@ func (s *Socket) busyLimit(limit time.Duration) time.Duration {
 	return max(limit, clientAckTime) + time.Duration(inFlight.Longest())*time.Second/slowestLink
 }
 
-// isReading implements [Session]. A backlog in the gateway's own send queue counts, because the send timeout bounds it.
-// Buffers further downstream hide a client's progress through a long message, so recent input from the client also
-// counts, up to maxExtensions times.
+// isReading implements [Session]. A client counts as reading while the gateway's send queue has a backlog, which the
+// send timeout bounds. Recent input from the client also counts, up to maxExtensions times, because network buffers
+// hide its progress through a long message.
 func (s *Socket) isReading() bool {
 	hasRecentInput := s.link != nil && s.link.Silence() < noticeTime && s.wait.extensions < maxExtensions
 	return session.IsBehind(s.Connection()) || hasRecentInput && s.State == session.StateClosing && s.acked+1 < s.out.Count()

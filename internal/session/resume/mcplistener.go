@@ -28,7 +28,7 @@ func MCPSessionOf(head *http1.Request, intent Intent, o *Options) MCPSession {
 	if !ok {
 		return 0
 	}
-	// With an event ID, the backend resumes an existing stream.
+	// A request with an event ID opens no new stream: it resumes an existing one at the backend.
 	opensByteStream := intent == BeginBytes && len(sse.LastEventID(head)) == 0
 	if !opensByteStream && !readerOf(head, intent, o.EventIDs).isMCPListener() {
 		return 0

@@ -18,7 +18,7 @@ const (
 	OpenUpload // the response began before the end of the request body
 	Encoded    // the body has a content coding that the client does not decode itself
 	HasTrailers
-	Cacheable  // a cache would store the secret
+	Cacheable  // a cache could store the response, and with it the session's secret
 	BackendIDs // the backend sends its own event IDs, so it is responsible for resumption
 	NumObstacles
 )
@@ -33,9 +33,9 @@ type Candidate struct {
 	Status int
 	Fields []http1.Field
 
-	GetsIDs     bool // see [Terms.GetsIDs]
-	CountsBytes bool // the request has the intent [BeginBytes]
-	DecodesGzip bool // see [Request]
+	GetsIDs     bool // the gateway would add its own event IDs; see [Terms.GetsIDs]
+	CountsBytes bool // the client resumes by byte offset ([BeginBytes])
+	DecodesGzip bool // the client decompresses a gzip body itself
 	IsUploading bool
 }
 
@@ -71,7 +71,8 @@ func (c *Candidate) Qualifies(stats *Stats) bool {
 // recordTypes are the media types, besides text/event-stream, that are meant for streaming.
 var recordTypes = []string{"application/x-ndjson", "application/ndjson", "application/jsonl", "application/json-seq", "application/stream+json"}
 
-// isStreamed reports whether the response has no length, and either its type or its client suggests a stream.
+// isStreamed reports whether the response looks like a stream. It must have no Content-Length, and either have a
+// streaming media type or go to a client that has asked to resume by byte offset.
 func (c *Candidate) isStreamed(contentType []byte) bool {
 	if hasField(c.Fields, "Content-Length") {
 		return false

@@ -61,7 +61,7 @@ func (s *Socket) maySend() bool {
 	case s.is(linkInMessage):
 		return true
 	case s.is(linkPaused), s.is(opening) && s.link.AwaitsAnswer():
-		// No acknowledgement can arrive, so the window does not apply.
+		// Ignore the flow-control window, because no acknowledgement can arrive in this state.
 		s.out.Trim(s.options.Window + int(s.unsent))
 		return true
 	}

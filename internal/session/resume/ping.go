@@ -6,13 +6,14 @@ import (
 	"github.com/kzfast/kzfast/internal/session"
 )
 
-// Pings and pongs travel on the link, outside the window: they are neither counted nor replayed.
+// Pings and pongs are sent directly on the client's current connection. They do not count toward the flow-control
+// window, and are not replayed after a resume.
 
 // AbsentAfter implements [websocket.LinkReceiver].
 func (l *socketLink) AbsentAfter() time.Duration { return l.options.Silence }
 
-// PingPeer implements [session.Forwarder]. While the service is paused, the gateway responds to pings itself, because
-// the link is still read and backpressure cannot hold them back.
+// PingPeer implements [session.Forwarder]. It returns nil while the service is paused, so that the gateway answers
+// pings itself. The client's connection is still read then, so backpressure could not limit forwarded pings.
 func (l *socketLink) PingPeer(session.Channel) session.Channel {
 	s := (*Socket)(l)
 	if service := s.recv.Pair(); service != nil && s.State == session.StateOpen && !s.is(paused) {

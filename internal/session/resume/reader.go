@@ -16,11 +16,11 @@ type Reader uint8
 
 const (
 	standardReader    Reader = iota // reconnects with the last ID that it has seen, as EventSource does
-	passiveReader                   // gets no IDs
-	mcpCaller                       // awaits the response to a POST, and resumes it with a GET
-	primedMCPCaller                 // like mcpCaller, and accepts an event without data
+	passiveReader                   // is not expected to resume, so the gateway adds no event IDs
+	mcpCaller                       // an MCP client that awaits the response to a POST, and resumes it with a GET
+	primedMCPCaller                 // like mcpCaller, and also accepts an initial event without data
 	primedMCPListener               // reads the only GET stream of its MCP session, and accepts an event without data
-	mcpListener                     // like primedMCPListener, but needs data in events; 1.4.0 reads it as standardReader
+	mcpListener                     // like primedMCPListener, but needs data in every event; standardReader to release 1.4.0
 )
 
 func (r Reader) isMCPListener() bool { return r == mcpListener || r == primedMCPListener }
@@ -29,8 +29,8 @@ func (r Reader) isMCPCaller() bool { return r == mcpCaller || r == primedMCPCall
 
 // Revisions of the Model Context Protocol. They are dates, and so compare as text.
 const (
-	mcpWithPriming       = "2025-11-25" // a stream may begin with an event that has an ID and empty data
-	mcpWithoutResumption = "2026-07-28" // closing the stream cancels the call
+	mcpWithPriming       = "2025-11-25" // from this revision on, a stream may begin with an event that has only an ID
+	mcpWithoutResumption = "2026-07-28" // from this revision on, closing the stream cancels the call
 )
 
 // Terms holds what a [Stream] needs to know about its first request, whose header block is no longer available when the
@@ -38,10 +38,10 @@ const (
 type Terms struct {
 	Reader      Reader
 	Credentials Credentials
-	DecodesGzip bool // see [Request]
+	DecodesGzip bool // the client decompresses a gzip body itself
 	MCPSession  MCPSession
 
-	FollowsRedirect bool // see [Request]; release 1.4.0 has none
+	FollowsRedirect bool // the client understands [HideRedirect]; absent from snapshots of release 1.4.0
 }
 
 // Read fills in t from a request of the given user, reusing t's memory. o is nil for a service without resumption.
@@ -70,7 +70,7 @@ func readerOf(head *http1.Request, intent Intent, policy mode.EventIDs) Reader {
 	case intent == None && policy == mode.IDsByAccept && !acceptsEvents(head):
 		return passiveReader
 	case intent == None && len(sse.LastEventID(head)) > 0:
-		// A gateway ID would overwrite the backend's ID, which the client uses as its cursor.
+		// The client is resuming with an event ID from the backend, which a gateway ID must not overwrite.
 		return passiveReader
 	}
 	revision, hasRevision := head.Header("Mcp-Protocol-Version")
@@ -112,7 +112,7 @@ func (t *Terms) Apply(link loophttp.RequestHandler) {
 	s.Bind(t.Credentials)
 	s.bindMCPSession(t.MCPSession)
 	t.Credentials = nil
-	// The first real event may already be the call's result.
+	// Send an event ID right away, because the first real event may already be the call's result, too late to resume.
 	if s.parser.Reader = t.Reader; t.Reader == primedMCPCaller {
 		s.prime(0)
 	}
@@ -138,8 +138,8 @@ func (s *Stream) appendIDField(dst []byte, position uint64) []byte {
 // received an event ID from the backend resumes at the backend instead.
 func (s *Stream) awaitsResume() bool { return s.canResume() && !s.parser.BackendID }
 
-// abandon cancels the backend request of a client that is not expected to resume. The history is retained for a while,
-// because the backend's first event ID may have been lost in transit.
+// abandon cancels the backend request of a disconnected client that is not expected to resume at the gateway. The
+// history is retained for a while, because a client that missed the backend's first event ID still resumes here.
 func (s *Stream) abandon() {
 	if s.outcome == running {
 		s.outcome = broken
@@ -153,7 +153,7 @@ func (s *Stream) abandon() {
 // at the backend, which may allow only one stream per client. It also discards a finished stream that the client has
 // shown to have received completely.
 func (s *Stream) Refused(r *Request, why Result) {
-	// With "any", the secret alone proves nothing.
+	// With kz:client.credentials "any", the secret alone must not be enough to end a stream.
 	startsOver := why == TooOld || s.parser.Reader.isMCPListener() && !s.options.Credentials.Any
 	isNeedless := startsOver && s.isWaiting(absent) || why == Unknown && s.isWaiting(lingering)
 	if isNeedless && r.Intent == ResumeEvents && r.secret.equal(&s.secret) {

@@ -38,7 +38,7 @@ func (i Intent) IsResume() bool { return i >= ResumeSocket }
 // A Request holds the resumption parameters of an HTTP request.
 type Request struct {
 	Intent   Intent
-	Word     []byte // a token chosen by a WebSocket client, which tags the first message to it; aliases the request
+	Word     []byte // the client's token that tags control messages until it has the secret; aliases the request
 	ID       ID
 	secret   Secret
 	position uint64 // the number of events or bytes that the client has received
@@ -111,8 +111,8 @@ func parseByteResume(id ID, header []byte) Request {
 
 const eventIDPrefix = "kz."
 
-// appendEventID appends the event ID for a client that has received count events. A leading zero in the count encodes
-// [Request.ForCall], in a form that release 1.3.0 can still parse.
+// appendEventID appends the event ID for a client that has received count events. forCall (see [Request.ForCall]) is
+// encoded as a leading zero in the count, so that members that run release 1.3.0 can still parse the ID.
 func appendEventID(dst []byte, id ID, secret *Secret, count uint64, forCall bool) []byte {
 	dst = append(id.append(append(dst, eventIDPrefix...)), '.')
 	if dst = append(secret.append(dst), '.'); forCall {

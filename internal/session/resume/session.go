@@ -48,11 +48,11 @@ type wait struct {
 	session  Session
 	kind     waitKind
 	since    time.Time
-	deadline time.Time // in runclock time
+	deadline time.Time // when the wait times out, on the clock of package runclock
 	stop     func()    // stops the timer
 	index    int       // the index in Table.evictable; -1 if the session holds no memory
-	user     string    // the user, saved for when the session has left its worker's list
-	absence  *absence  // set only if kind is absent
+	user     string    // the user's name, which the worker forgets when the session ends
+	absence  *absence  // the entry in the index of disconnected sessions; nil unless kind is absent
 
 	extensions int // how often the deadline has been extended by noticeTime
 }
@@ -120,7 +120,8 @@ func startWait(s Session, kind waitKind, d time.Duration) {
 	c.table.rank(c)
 }
 
-// timeOut ends the session, unless its client is only slow.
+// timeOut handles the wait's deadline. It ends the session, unless the session is closing and its client is still
+// reading.
 func (w *wait) timeOut() {
 	switch s := w.session; {
 	case w.kind == absent:

@@ -17,9 +17,9 @@ import (
 	"github.com/kzfast/kzfast/wsproto"
 )
 
-// This file saves and restores sessions across a binary upgrade, which snapshots support since version 3. A connection
-// that cannot be transferred, such as one over HTTP/2, is left out, and its client resumes. Field names are part of the
-// snapshot format.
+// This file saves and restores resumable sessions across a binary upgrade. A connection that cannot be transferred,
+// such as one over HTTP/2, is left out, and its client resumes on a new one. Field names are part of the snapshot
+// format.
 
 func init() {
 	columns.Register("resumable socket", new(SocketSnapshot))
@@ -69,7 +69,8 @@ func (t *Table) restore(s Session, k *CoreSnapshot, current *Options) {
 	t.registry.shards.LoadOrStore(shardOf(c.key), t)
 }
 
-// restoreWait continues the wait that k has saved, or starts a wait of duration d if k has none.
+// restoreWait restarts the timer with which s waits for its client. It uses the remaining time saved in k, or d if the
+// session was not waiting.
 func (k *CoreSnapshot) restoreWait(s Session, kind waitKind, d time.Duration) {
 	if k.Waits {
 		d = k.Left
@@ -175,14 +176,14 @@ func (t *Table) RestoreSocket(k *SocketSnapshot, about *session.Snapshot, r *ses
 type StreamSnapshot struct {
 	Core   CoreSnapshot
 	Visit  any // the snapshot of the client's request; nil if the client is absent
-	Source any // a [loophttp.HandlerSnapshot]; nil if the response has ended
+	Source any // the backend side, as a [loophttp.HandlerSnapshot]; nil if the response has ended
 	Header string
 
 	History         replay.Snapshot
 	End             uint64
 	Parser          eventParser
 	Unit, Outcome   uint8
-	LoginLeft       time.Duration // 0 if the login does not expire
+	LoginLeft       time.Duration // the time until the client's login expires; 0 if it never does
 	MissedLineStart bool
 	Acknowledges    bool
 	Unacked         uint32
@@ -255,8 +256,8 @@ func (t *Table) Lingering(p session.Passage) iter.Seq2[*session.Snapshot, *sessi
 }
 
 // RestoreStream restores a stream from its snapshot, as a session of the route r with the given HTTP handler.
-// restoreRequest restores the client's request from k.Visit and attaches its argument to it. It returns nil if the
-// connection was not transferred.
+// restoreRequest must restore the client's request from k.Visit with the given request handler, or return nil if the
+// client's connection was not transferred.
 func (t *Table) RestoreStream(
 	k *StreamSnapshot, about *session.Snapshot, r *session.Route, handler loophttp.Handler, current *Options, p session.Passage,
 	restoreRequest func(loophttp.RequestHandler) ClientRequest,
@@ -302,7 +303,7 @@ func (t *Table) RestoreStream(
 			r.Lost.Add(1)
 			s.finish(broken)
 		} else {
-			s.resumeSource() // a connection that was not transferred may have paused the source
+			s.resumeSource() // the old process may have paused the backend for a connection that is now gone
 		}
 	}
 	return s

@@ -19,7 +19,7 @@ import (
 //	  └──the client's E, Revoke, a fault──▶ ended ──Close frame, or the grace period──▶ forgotten
 type Socket struct {
 	core
-	link     *websocket.Conn // nil while the client is absent
+	link     *websocket.Conn // the client's current connection; nil while it is disconnected
 	recv     session.Receiver
 	protocol unique.Handle[string]
 
@@ -28,7 +28,7 @@ type Socket struct {
 	in     *inbox        // nil unless messages from the client are waiting for the service
 	taken  uint64        // the number of messages delivered to the service
 	unsent int32         // bytes at the end of out that have not been written to the link
-	owed   int32         // the cost of the delivered messages that are not yet acknowledged
+	owed   int32         // the window space of the delivered messages that we have not acknowledged yet
 
 	attempt uint32       // the attempt number of the latest resume request
 	code    wsproto.Code // the close code, once the session is closing or has ended; see also awaitsLastReplies
@@ -41,16 +41,16 @@ type socketFlags uint16
 const (
 	opening       socketFlags = 1 << iota // the client has not responded to the greeting, and may not know the window
 	paused                                // the service accepts no messages
-	linkPaused                            // the link is not being read, which happens only while opening
+	linkPaused                            // the client's connection is not being read; only possible while opening is set
 	linkInMessage                         // part of a message has been written to the link
-	ackDue                                // an acknowledgement waits for the end of that message
-	ackOnDrain                            // the client has requested an acknowledgement that covers the inbox
-	ackTimed                              // the socket is in Table.owingAcks
+	ackDue                                // an acknowledgement is deferred until the current outgoing message is complete
+	ackOnDrain                            // the client wants an acknowledgement as soon as the inbox has been delivered
+	ackTimed                              // a delayed acknowledgement is scheduled in Table.owingAcks
 	drainPosted                           // a call of deliver has been posted
 	deflated                              // the backend compresses, so out may hold compressed messages
 	endDue                                // the gateway's end message waits for the end of the current message
 	takesLast                             // the service still gets the client's messages after the end message was sent
-	revoked                               // the client has been revoked; only the rest of the current frame is sent
+	revoked                               // the client has lost its access; only the rest of the current frame is sent
 )
 
 func (s *Socket) is(f socketFlags) bool { return s.flags&f != 0 }
@@ -128,8 +128,8 @@ func (s *Socket) Abort() {
 	s.terminate(wsproto.CodeAbnormal, lostReason)
 }
 
-// Revoke implements [session.Session]. A proxied session first finishes the current frame, so that the lost message (X)
-// can follow it.
+// Revoke implements [session.Session]. A proxied session first finishes sending the current frame, so that the "session
+// lost" message (X) can follow it.
 func (s *Socket) Revoke(code wsproto.Code, reason string) {
 	session.DiscardBuffered(s.recv)
 	s.code = code
@@ -154,8 +154,8 @@ func (s *Socket) fail(err *wsproto.CloseError) {
 	s.terminate(err.Code, err.Err.Error())
 }
 
-// terminate ends the session without delivering buffered messages. A client that misses the lost message (X) gets it
-// when it tries to resume.
+// terminate ends the session without delivering buffered messages. It sends a "session lost" message (X), which a
+// disconnected client gets when it tries to resume.
 func (s *Socket) terminate(code wsproto.Code, reason string) {
 	if s.State == session.StateEnded {
 		return
@@ -168,14 +168,14 @@ func (s *Socket) terminate(code wsproto.Code, reason string) {
 	}
 	s.sendLost(code, reason)
 	switch s.end(code, nil); {
-	case s.is(linkInMessage): // without the lost message, a Close frame could be mistaken for a confirmation
+	case s.is(linkInMessage): // X could not be sent, and a Close frame alone could look like a clean close
 		s.link.Close(wsproto.CodeAbnormal, "")
 	case s.link != nil:
 		s.link.Close(frameCode(code), reason)
 	}
 }
 
-// sendLost sends a lost message (X), unless there is no link or the link is in the middle of a message.
+// sendLost sends a "session lost" message (X), unless the client is disconnected or another message is partly sent.
 func (s *Socket) sendLost(code wsproto.Code, reason string) {
 	if s.link != nil && !s.is(linkInMessage) {
 		s.sendControl(appendCloseCode(appendSecretTag(s.table.scratch[:0], letterLost, &s.secret), code, reason))
@@ -186,7 +186,8 @@ func (s *Socket) sendLost(code wsproto.Code, reason string) {
 // the number of such sessions.
 const lingerCost = 512
 
-// lateResumeTime is how long the slowest client takes to read two default windows.
+// lateResumeTime is how much longer a revoked session is remembered if its client has unread messages. It lets the
+// slowest client read two default windows before it tries to resume.
 const lateResumeTime = 2 * time.Minute
 
 // end removes the session from its worker's list. The session lingers until the client's Close frame shows that the
@@ -199,7 +200,7 @@ func (s *Socket) end(code wsproto.Code, reason []byte) {
 		s.releaseService(code, reason)
 	}
 	linger := s.options.Grace
-	// A slow client resumes late, and would reconnect if it got 1006.
+	// Remember a revoked session longer. A slow client resumes late, and would otherwise get code 1006 and reconnect.
 	if s.is(revoked) && (s.acked < s.out.Count() || s.is(linkInMessage)) {
 		linger += lateResumeTime
 	}
@@ -236,7 +237,7 @@ func (s *Socket) discard(why session.End) {
 // awaitClient starts the timeout that fits the session's state. It does not restart the grace period of a client that
 // is already absent.
 func (s *Socket) awaitClient() {
-	if s.link == nil && s.is(takesLast) && s.in == nil { // the backend does not wait for an absent client's last messages
+	if s.link == nil && s.is(takesLast) && s.in == nil { // do not make the backend wait for a disconnected client's last messages
 		s.stopTaking(s.code)
 	}
 	switch {
@@ -255,7 +256,7 @@ func (s *Socket) awaitClient() {
 	}
 }
 
-// account charges the buffers to the budget, which may end the session.
+// account charges the socket's buffers to the memory budget. It may end the session if memory is scarce.
 func (s *Socket) account() {
 	if s.State != session.StateEnded {
 		account(s, s.out.Cap()+s.in.size())

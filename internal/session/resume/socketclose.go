@@ -8,8 +8,9 @@ import (
 // This file handles the closing of a [Socket] by the gateway or the backend. The gateway's end message (E) takes the
 // place of a Close frame, and the client's acknowledgement takes the place of the Close frame in response.
 
-// CloseWrite implements [session.Channel]. It closes both directions if the client is absent, since no message from the
-// client is in transit then, or if an outgoing message is incomplete, since a closed backend will never finish it.
+// CloseWrite implements [session.Channel]. It closes both directions in two cases: if the client is disconnected,
+// because it then has no messages in transit, and if an outgoing message is incomplete, because the closed backend will
+// never finish it.
 func (s *Socket) CloseWrite(code wsproto.Code, reason string) bool {
 	switch {
 	case s.State != session.StateOpen || s.code != 0:
@@ -48,7 +49,8 @@ func (s *Socket) Discards() bool { return s.State != session.StateOpen && !s.is(
 func (s *Socket) Close(code wsproto.Code, reason string) {
 	switch {
 	case s.awaitsLastReplies(), s.is(revoked):
-		// Released client libraries treat any Close frame as a confirmation, so send a lost message.
+		// Send a "session lost" message (X), because existing client libraries treat any Close frame as confirming
+		// delivery.
 		s.transmitAll()
 		s.terminate(code, reason)
 	case s.State == session.StateOpen:
@@ -85,9 +87,9 @@ func (s *Socket) sendEnd(code wsproto.Code, reason string) {
 	s.awaitClient()
 }
 
-// limitLastMessages makes the service wait for the client's close response only as long as for an ordinary client. The
-// session itself stays for its grace period, since the client may still resume. Each new wait, as after an
-// acknowledgement, restarts the clock.
+// limitLastMessages bounds how long the service waits for the client's last messages after the gateway has ended the
+// session, using the close timeout of an ordinary client. The session itself stays for its grace period, because the
+// client may still resume. Each acknowledgement that makes progress restarts the timeout.
 func (s *Socket) limitLastMessages() {
 	if !s.is(takesLast) {
 		return
@@ -101,7 +103,7 @@ func (s *Socket) limitLastMessages() {
 		case !clock.Check(w, s.closingPeer()):
 			w.Loop.After(clock.Interval(), check)
 		case s.acked+1 < s.out.Count() && s.closingPeer().IsAwaited():
-			// The client has not received all messages, so a clean close would confirm too much.
+			// Report an abnormal close, because a clean one would imply that the client has received all messages.
 			s.stopTaking(wsproto.CodeAbnormal)
 		default:
 			s.stopTaking(s.code)
@@ -110,8 +112,8 @@ func (s *Socket) limitLastMessages() {
 	w.Loop.After(clock.Interval(), check)
 }
 
-// closingPeer describes the client for a [session.CloseClock]. An end message that is still waiting for the window
-// counts as a pause, because the client cannot respond yet.
+// closingPeer describes the client for a [session.CloseClock]. The client counts as paused while flow control holds
+// back the gateway's end message, because it cannot respond yet.
 func (s *Socket) closingPeer() *session.ClosingPeer {
 	p := &session.ClosingPeer{
 		Side: session.ClientSide, Channel: s, Pair: s.recv.Pair(), Transport: s.Connection(), Sent: &s.Out, Received: s.In, IsPaused: s.is(paused) || s.unsent > 0,

@@ -17,7 +17,7 @@ type socketLink Socket
 // Frame implements [websocket.LinkReceiver].
 func (l *socketLink) Frame(_ session.Channel, f *wsproto.Frame) {
 	s := (*Socket)(l)
-	// An acknowledged end message counts as a Close frame.
+	// Ignore input once the session is over. Acknowledging our end message is the equivalent of a Close frame.
 	if s.State == session.StateEnded || s.is(revoked) || s.isEndAcknowledged() {
 		return
 	}
@@ -69,7 +69,7 @@ func (l *socketLink) ForwardClose(_ session.Channel, code wsproto.Code, reason [
 	}
 	end := textFrame(append(appendCloseCode(appendSecretTag(nil, letterEnd, &s.secret), code, ""), reason...))
 	s.receive(&end, true)
-	s.flush() // the window does not apply any more
+	s.flush() // the client will send no more acknowledgements, so flow control no longer applies
 	return true
 }
 
@@ -84,7 +84,8 @@ func (*socketLink) Snapshot(session.Passage) (any, bool) { return nil, false }
 // proxies generate their own Close frames.
 func (l *socketLink) Closed(session.Channel, wsproto.Code, []byte) {
 	s := (*Socket)(l)
-	// The client has seen the end, unless it was revoked: that may have closed its relay too.
+	// If the session has ended, the client has seen that, and it can be forgotten. A revoked client may have missed the
+	// end, because the revocation may also have closed the relay that carried its connection.
 	if s.dropLink(); s.State == session.StateEnded && !s.is(revoked) {
 		s.forget()
 	} else {
@@ -92,8 +93,8 @@ func (l *socketLink) Closed(session.Channel, wsproto.Code, []byte) {
 	}
 }
 
-// ReportFault implements [websocket.LinkReceiver]. It sends a lost message (X), because the client would resume after a
-// Close frame alone.
+// ReportFault implements [websocket.LinkReceiver]. It sends a "session lost" message (X), because the client would try
+// to resume after a Close frame alone.
 func (l *socketLink) ReportFault(code wsproto.Code) { (*Socket)(l).sendLost(code, "") }
 
 // Failed implements [websocket.LinkReceiver]. A protocol or limit violation ends the session, because the client would
@@ -124,7 +125,8 @@ func (s *Socket) forgetLink() {
 	}
 }
 
-// Verify implements [Session]. The secret and the position follow inside the WebSocket.
+// Verify implements [Session]. It checks only the intent and the user, because the client sends its secret and position
+// later, inside the WebSocket.
 func (s *Socket) Verify(r *Request, user string) Result {
 	if r.Intent != ResumeSocket || user != userOf(s) {
 		return Denied
@@ -143,7 +145,7 @@ type candidate struct {
 	link   *websocket.Conn
 	word   []byte
 	mover  string
-	stop   func() // stops the timer
+	stop   func() // cancels the proofTimeout timer
 
 	deflates bool
 }
@@ -234,7 +236,7 @@ func (s *Socket) attach(c *candidate, count uint64) {
 	s.link, s.unsent, s.owed = c.link, int32(len(missed)), 0
 	s.flags &^= opening
 	s.link.SetLinkReceiver((*socketLink)(s))
-	s.link.ReassignLink(s) // a reload may have come since the handshake
+	s.link.ReassignLink(s) // a reload may have changed the route since the handshake
 	s.Worker().SetMoveToken(s, c.mover)
 	noteResume(s, s.link.RemoteAddr())
 	s.awaitClient()
@@ -242,9 +244,9 @@ func (s *Socket) attach(c *candidate, count uint64) {
 	s.onAck(count)
 }
 
-// sendContinue accepts a resume request. A leading zero in the count says that the service has closed, so that the
-// client keeps its messages for the next session. An extra field is not possible, because the Go client of release
-// 1.3.0 would reject it.
+// sendContinue accepts a resume request, and tells the client how many of its messages were delivered. A leading zero
+// in that count says that the service has closed, so that the client keeps its messages for the next session. A
+// separate field would break the Go client of release 1.3.0.
 func (s *Socket) sendContinue() {
 	text := append(appendSecretTag(s.table.scratch[:0], letterContinue, &s.secret), ' ')
 	if s.State == session.StateClosing {

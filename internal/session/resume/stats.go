@@ -12,12 +12,12 @@ type Result uint8
 // The values of Result. Their order is part of the upgrade snapshot.
 const (
 	Resumed     Result = iota
-	Relayed            // relayed to the owner, which counts the final result
+	Relayed            // forwarded to the member that owns the session, which counts the final result
 	Unknown            // the session has ended, or has never existed
 	Denied             // wrong secret, user or service
 	TooOld             // the data that the client has missed is no longer buffered
-	OwnerGone          // the owner has died or restarted
-	OwnerSilent        // the owner is a member but does not respond; the client may retry
+	OwnerGone          // the member that owned the session has died or restarted
+	OwnerSilent        // the member that owns the session does not respond; the client may retry
 	NumResults
 )
 
@@ -31,7 +31,7 @@ type Stats struct {
 	Absent    atomic.Int64  // sessions that wait for their client
 	KeptBytes atomic.Int64  // buffer memory of all resumable sessions, absent or connected
 	Expired   atomic.Uint64 // sessions whose client did not resume in time
-	Evicted   atomic.Uint64 // sessions that ended because the memory budget was spent
+	Evicted   atomic.Uint64 // sessions that were ended to free memory
 	Displaced atomic.Uint64 // absent sessions that were ended to free a slot at a connection limit
 	Returns   [NumResults]atomic.Uint64
 	Gaps      latency.Histogram // time from detecting a lost connection to the resume; see latency.GapScale
@@ -49,7 +49,7 @@ type StatsSnapshot struct {
 	Unresumable      []uint64
 }
 
-// Snapshot returns the counters. The gauges follow from the sessions that are restored.
+// Snapshot returns the counters for a binary upgrade. Gauges are omitted, because restoring the sessions rebuilds them.
 func (s *Stats) Snapshot() StatsSnapshot {
 	k := StatsSnapshot{Expired: s.Expired.Load(), Evicted: s.Evicted.Load(), Displaced: s.Displaced.Load(), Gaps: s.Gaps.Keep()}
 	for i := range s.Returns {

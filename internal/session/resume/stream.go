@@ -23,8 +23,8 @@ import (
 type Stream struct {
 	core
 	source  loophttp.RequestHandler // produces the body; nil once the response has ended
-	link    ClientRequest           // nil while the client is absent
-	target  session.Target          // the target of the first request; empty after an upgrade, when the worker stores it
+	link    ClientRequest           // the client's current request; nil while it is disconnected
+	target  session.Target          // the first request's host and path; after a binary upgrade, the worker stores them
 	header  unique.Handle[string]
 	history replay.History // one message per event, or per write if the client counts bytes
 	end     uint64         // the position of a client that has received everything so far
@@ -34,10 +34,11 @@ type Stream struct {
 	unit    unit
 	outcome outcome
 	flags   streamFlags
-	unacked uint32 // bytes since the latest acknowledgement; it saturates
+	unacked uint32 // bytes that the client has not acknowledged, capped at math.MaxInt32
 }
 
-// streamFlags share a byte, which keeps a [Stream] in its size class.
+// streamFlags are the boolean fields of a [Stream], packed into one byte to keep the struct in its allocation size
+// class.
 type streamFlags uint8
 
 const (
@@ -49,7 +50,8 @@ const (
 
 func (s *Stream) is(f streamFlags) bool { return s.flags&f != 0 }
 
-// A unit is what the position of a client counts. The values are part of the upgrade snapshot.
+// A unit says whether a client's position in a stream counts events or bytes. The values are part of the upgrade
+// snapshot.
 type unit uint8
 
 const (
@@ -79,9 +81,10 @@ func IsResumable(status int, fields []http1.Field) bool {
 	return status == 200 && http1.IsMediaType(contentType, "text/event-stream") && (!isCoded || http1.EqualFold(coding, "identity"))
 }
 
-// BeginStream makes the response that source produces resumable, and replaces v with the new stream in the worker's
-// list of sessions. fields are the response's headers. countsBytes is set for the intent [BeginBytes]. until is when
-// the client's login expires, or zero. The caller must attach the first result to v, and send the returned headers.
+// BeginStream makes the response that source produces resumable, and replaces the request v with the new stream in the
+// worker's list of sessions. fields are the response's headers. countsBytes is set if the client resumes by byte
+// offset. until is when the client's login expires, or zero. The caller must make the returned handler the request
+// handler of v, and send the returned headers.
 func (t *Table) BeginStream(v ClientRequest, source loophttp.Proxy, o *Options, countsBytes bool, fields []http1.Field, until time.Time) (loophttp.RequestHandler, []http1.Field) {
 	fields = relabelGzip(fields)
 	s := &Stream{source: source, link: v, target: v.TakeTarget(), header: repeatedHeader(fields)}
@@ -129,11 +132,12 @@ func (b streamBody) EndedBy(who session.Party, err error) { b.stream.EndedBy(who
 // minRead is the smallest read from the backend, in bytes. It applies when the window is nearly full.
 const minRead = 128
 
-// maxGrowth is the most bytes of history that one byte from the backend can take up, by unit. The shortest event grows
-// by an ID and a record header, and the shortest chunk by a record header only.
+// maxGrowth is the worst-case factor by which backend data grows when it is stored in the history, indexed by [unit].
+// An event gains an ID and a record header, and a chunk of bytes gains only a record header.
 var maxGrowth = [...]int{inEvents: 16, inBytes: 4}
 
-// ReadSize limits the next read from the backend. While no history may be dropped, a read has to fit the window.
+// ReadSize returns how many bytes to read from the backend next, at most most. While the history must be kept in full,
+// because the client is disconnected or sends acknowledgements, the read has to fit into the rest of the window.
 func (b streamBody) ReadSize(most int) int {
 	s := b.stream
 	if s.link != nil && !s.getsAcks() {
@@ -177,7 +181,8 @@ func (s *Stream) record(p []byte, last bool) {
 // table's scratch buffer.
 type streamSink Stream
 
-// flush adds the collected part of the current event to the history. Most events therefore take a single record.
+// flush adds the collected part of the current event to the history. Collecting first lets most events fit into a
+// single record.
 func (k *streamSink) flush(last bool) {
 	if t := k.table; t.unrecorded < len(t.scratch) {
 		(*Stream)(k).record(t.scratch[t.unrecorded:], last)
@@ -189,7 +194,7 @@ func (k *streamSink) writeEvent(p []byte, last bool) {
 	if k.table.scratch = append(k.table.scratch, p...); last {
 		k.flush(true)
 	}
-	if k.parser.BackendID { // a client that has received this event does not resume with a gateway ID
+	if k.parser.BackendID { // no gateway ID is added to this event, so advance the end position here
 		k.end = k.history.Count()
 	}
 }
@@ -211,7 +216,7 @@ func (k *streamSink) endWithID(eol string) {
 	k.end = k.history.Count()
 }
 
-// canResume reports whether the client has been sent what it needs to resume.
+// canResume reports whether the client is able to resume: it counts bytes, or has been sent a gateway event ID.
 func (s *Stream) canResume() bool { return s.unit == inBytes || s.parser.SentID }
 
 // smallHistory is the number of bytes of history that a connected client's stream retains while memory is short.
@@ -243,7 +248,8 @@ func (s *Stream) scheduleSweep() {
 	s.Worker().Loop.After(s.options.Grace+noticeTime, func() { s.sweep(sent) })
 }
 
-// sweep drops the first n messages, which a client that is still connected must have received.
+// sweep drops the first n messages from the history if the client is connected and keeping up. They were sent so long
+// ago that such a client must have received them.
 func (s *Stream) sweep(n uint64) {
 	if s.flags &^= sweepScheduled; s.State == session.StateOpen && s.link != nil && !s.link.Congested() {
 		s.history.DropBefore(n)

@@ -8,8 +8,8 @@ import (
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 )
 
-// Uncacheable holds the headers that every response to a resume request gets. All requests of a stream share one URL,
-// and the Cache API of service workers honors only Vary.
+// Uncacheable holds the headers that keep caches from storing the response to a resume request. It includes Vary
+// because all requests of a stream share one URL, and the Cache API of service workers ignores no-store.
 var Uncacheable = []http1.Field{noStore, varyBySession}
 
 var (
@@ -25,7 +25,7 @@ func forbidCaching(fields []http1.Field) []http1.Field {
 		return fields
 	}
 	for i, f := range fields {
-		if http1.EqualFold(f.Name, "Cache-Control") { // some caches read only the first line
+		if http1.EqualFold(f.Name, "Cache-Control") { // extend the existing header: some caches read only the first
 			fields[i].Value = append(slices.Clip(f.Value), ", no-store"...)
 			return fields
 		}
@@ -46,7 +46,7 @@ func withExposed(fields []http1.Field, name string, value []byte) []http1.Field 
 		http1.Field{Name: []byte("Access-Control-Expose-Headers"), Value: []byte(name)})
 }
 
-// LostFields holds the headers of the 410 response for a stream for which [Table.IsLost] is true.
+// LostFields holds the headers with which a 410 response tells the client that its stream is lost; see [Table.IsLost].
 var LostFields = withExposed(nil, Header, []byte("lost"))
 
 // SaysLost reports whether the header block of another member's response contains [LostFields].

@@ -24,8 +24,8 @@ type ClientRequest interface {
 	RespondUnsized(status int, reason []byte, fields []http1.Field)
 }
 
-// A streamLink is a [Stream] in its role as the [loophttp.RequestHandler] of the client's current request. A replaced request
-// cannot reach the stream, because an aborted request makes no more callbacks.
+// A streamLink is a [Stream] in its role as the [loophttp.RequestHandler] of the client's current request. It need not
+// check which request calls it, because a replaced request is aborted and makes no more callbacks.
 type streamLink Stream
 
 // Body implements [loophttp.RequestHandler]. It discards the body of a resume request, which may repeat that of the first
@@ -123,8 +123,8 @@ func (s *Stream) after(position uint64) (missed replay.Records, skip int, ok boo
 // Cancel ends the stream at the request of its client, which must have been verified.
 func (s *Stream) Cancel() { s.discard(session.ByClient) }
 
-// Reattach continues the response on v, which replaces the client's previous request. r must have been verified. The
-// caller must attach the result to v.
+// Reattach continues the response on the request v, which replaces the client's previous request. r must have been
+// verified. The caller must make the result the request handler of v.
 func (s *Stream) Reattach(v ClientRequest, r *Request) loophttp.RequestHandler {
 	if s.link != nil {
 		s.dropLink().Cut()

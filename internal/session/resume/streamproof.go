@@ -15,8 +15,8 @@ import (
 // cannot be replayed. Such a client need not repeat any cookie.
 
 const (
-	keyHeader   = "Kz-Key"   // in the first response
-	proofHeader = "Kz-Proof" // in later requests: "COUNTER MAC"
+	keyHeader   = "Kz-Key"   // header of the first response, with the signing key
+	proofHeader = "Kz-Proof" // header of later requests, with the value "COUNTER MAC"
 	macLen      = 16
 )
 
@@ -31,8 +31,8 @@ type signer struct {
 // A proof is the parsed proofHeader of a request. It aliases the request.
 type proof struct {
 	counter uint64
-	mac     []byte // in hexadecimal
-	command []byte // what follows the secret in [Header]
+	mac     []byte // the signature, in hexadecimal
+	command []byte // the signed text, which follows the secret in [Header]
 }
 
 func parseProof(head *http1.Request, session []byte) (p proof) {
@@ -74,7 +74,7 @@ func (t *Table) isFromClient(r *Request, head *http1.Request) bool {
 	k := t.signers[r.ID.Key]
 	switch {
 	case k == nil && (r.Intent == Cancel || r.Intent == Acknowledge):
-		// These requests disclose nothing, and may follow a logout.
+		// Require no credentials: these requests return no data, and the client may send them after a logout.
 		return true
 	case k != nil && r.proof.isSignedWith(k.Key) && !t.IsReplay(r):
 		k.Counter, k.HasSigned = max(k.Counter, r.proof.counter), true
@@ -86,8 +86,9 @@ func (t *Table) isFromClient(r *Request, head *http1.Request) bool {
 	return !ok || bound.areIn(head)
 }
 
-// AuthorizeAck reports whether an acknowledgement is from the stream's client. If it may be from a client that does not sign
-// and whose cookies have changed, the stream stops waiting for acknowledgements.
+// AuthorizeAck reports whether an acknowledgement is from the stream's client. If it has the right secret but the wrong
+// credentials, and the client has never signed a request, the client's cookies may have changed. The stream then stops
+// waiting for acknowledgements, so that it does not stall.
 func (t *Table) AuthorizeAck(r *Request, head *http1.Request) bool {
 	if t.isFromClient(r, head) {
 		return true

@@ -27,11 +27,11 @@ type Options struct {
 
 // A Registry finds the loop that owns a session.
 type Registry struct {
-	Owner  uint64 // see [ID]; set before the first session
-	Budget Budget // set before the first session
+	Owner  uint64 // this member's instance number, for [ID]; set before the first session begins
+	Budget Budget // set before the first session begins
 
-	orphans Stats    // counters for sessions whose service lost kz:client.grace in an upgrade
-	shards  sync.Map // *Table by shard; after an upgrade, a table also has the shards of the sessions that it restored
+	orphans Stats    // counters for sessions whose service is no longer resumable after an upgrade
+	shards  sync.Map // maps a shard to its *Table, including the shards of sessions restored in an upgrade
 	tables  atomic.Pointer[[]*Table]
 
 	absences absenceIndex
@@ -53,7 +53,8 @@ type Table struct {
 	w        *session.Worker
 	shard    uint32
 
-	// The maps are keyed by ID.Key. A single map of interface values would take 50% more memory.
+	// The maps are keyed by ID.Key. Sockets and streams are kept apart, because one map of interface values would take
+	// 50% more memory.
 	sockets map[uint64]*Socket
 	streams map[uint64]*Stream
 
@@ -68,7 +69,7 @@ type Table struct {
 
 	evictable  evictionHeap
 	oldest     atomic.Int64 // the lowest rank in evictable; read by other loops
-	isShedding atomic.Bool  // another loop has posted a call of shed
+	isShedding atomic.Bool  // another loop has asked this one to evict sessions; see postShed
 }
 
 // NewTable returns the table of the loop of w.
