@@ -27,8 +27,8 @@ type state uint8
 
 const (
 	between   state = iota // there is no incomplete message
-	recording              // all of it is held
-	truncated              // its beginning was dropped, so the rest is only counted
+	recording              // the incomplete message is stored from its beginning
+	truncated              // the incomplete message has lost its beginning, so the rest is not stored
 )
 
 // Append adds a message, a fragment or a chunk.
@@ -47,7 +47,8 @@ func (b *Buffer) Append(f *wsproto.Frame) {
 	b.state, b.partial = between, 0
 }
 
-// compact reclaims the dropped bytes if n more do not fit. It copies at most as many bytes as have been dropped.
+// compact reuses the space of dropped messages if n more bytes would not fit. To bound the cost, it does so only if at
+// least as many bytes were dropped as it has to copy.
 func (b *Buffer) compact(n int) {
 	if d := b.data; d != nil && len(d.B)+n > cap(d.B) && int(b.head) >= b.Len() {
 		d.B, b.head = append(d.B[:0], d.B[b.head:]...), 0
@@ -98,7 +99,7 @@ func (b *Buffer) After(n uint64) (_ Records, ok bool) {
 	return rest, true
 }
 
-// DropBefore drops those of the first n messages that are still held.
+// DropBefore drops all complete messages whose number is below n, counting from 0.
 func (b *Buffer) DropBefore(n uint64) {
 	rest := b.Records()
 	for ; b.first < min(n, b.next); b.first++ {
@@ -172,7 +173,7 @@ func (s *Snapshot) Restore() Buffer {
 	b := Buffer{first: s.First}
 	b.next = b.first
 	Records(s.Records).Each(b.Append)
-	if b.next != s.Count { // release 1.2.0 does not advance First while its buffer is empty
+	if b.next != s.Count { // renumber: snapshots of release 1.2.0 may have an outdated First
 		b.first, b.next = s.Count-(b.next-b.first), s.Count
 	}
 	if s.Truncated || s.InMessage && b.state == between {

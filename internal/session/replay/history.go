@@ -11,7 +11,7 @@ import (
 const (
 	// blockSize is the largest capacity of a block, in bytes.
 	blockSize = 4 << 10
-	// blockOverhead is the memory of a block besides its capacity.
+	// blockOverhead is the memory that a block uses in addition to its data buffer, in bytes.
 	blockOverhead = 48
 	// maxSlack is the memory that a [History] may hold beyond the limit that it was trimmed to.
 	maxSlack = 10 << 10
@@ -21,7 +21,7 @@ const (
 // close to their size and dropping copies nothing. Reading copies instead. The zero value is empty.
 type History struct {
 	newest      *block // blocks form a ring, so newest.next is the oldest; nil if nothing is held
-	first, next uint64 // as in a Buffer
+	first, next uint64 // the complete messages in [first, next) are held
 	size        int32  // the total size of the records, in bytes
 	memory      int32
 	partial     int32
@@ -68,7 +68,8 @@ func (h *History) record(f wsproto.Frame) {
 	}
 }
 
-// addBlock adds a block for size bytes. Only the first starts small, for a quiet stream.
+// addBlock appends an empty block. The first block is only large enough for size bytes, so that a quiet stream uses
+// little memory. Later blocks have the full blockSize.
 func (h *History) addBlock(size int) {
 	b := blocks.Get().(*block)
 	if h.newest == nil {
@@ -123,7 +124,7 @@ func (h *History) Len() int { return int(max(h.size, h.memory-maxSlack)) }
 // Cap returns the bytes of memory that h holds.
 func (h *History) Cap() int { return int(h.memory) }
 
-// Records returns a copy of all that is held.
+// Records returns a copy of all records in the history.
 func (h *History) Records() Records {
 	if h.newest == nil {
 		return nil
@@ -141,7 +142,7 @@ func (h *History) After(n uint64) (_ Records, ok bool) {
 	return flat.After(n)
 }
 
-// DropBefore drops those of the first n messages that are still held.
+// DropBefore drops all complete messages whose number is below n, counting from 0.
 func (h *History) DropBefore(n uint64) {
 	for h.first < min(n, h.next) {
 		h.dropMessage()
