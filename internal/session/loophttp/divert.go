@@ -11,16 +11,16 @@ import (
 // A Proxy is a request handler that forwards bodies unchanged, so that they can be spliced or sent to another recipient.
 type Proxy interface {
 	RequestHandler
-	// SpliceBody splices up to n bytes of the request body from the socket fd to the backend. If it moves any, Content
-	// is then called without those bytes.
+	// SpliceBody splices up to n bytes of the request body from the socket fd to the backend. If it moves any, Body is
+	// then called without those bytes.
 	SpliceBody(fd, n int) (moved int)
 	// Divert sends the response body, without any framing, to the given recipient instead of the original one. It is called
 	// during [RequestContext].Respond.
 	Divert(to RequestContext)
 }
 
-// Responded provides no-op [RequestContext] methods for a type that only receives a response body, after the header has been sent.
-// A type that embeds it adds Worker, Write, Over, End and Cut.
+// Responded provides no-op [RequestContext] methods for a type that only receives a response body, after the header has
+// been sent. A type that embeds it must add the methods Worker, Write, Congested, End and Cut.
 type Responded struct{}
 
 // Request returns nil, because the request is no longer available.

@@ -8,8 +8,8 @@ import (
 	"github.com/kzfast/kzfast/internal/session"
 )
 
-// A Handler serves plain HTTP requests on the event loops, for a service such as a proxy or a directory. Each accept URI
-// has its own.
+// A Handler serves plain HTTP requests on the event loops, for a service such as a proxy or a directory. Each accept
+// URI has its own Handler.
 type Handler interface {
 	// Serve starts serving a request. It returns nil if the request's Reply already holds the complete response.
 	Serve(rc RequestContext) RequestHandler
@@ -21,17 +21,18 @@ type RequestHandler interface {
 	// Body delivers the next bytes of the request body, in the client's transfer encoding. p is valid only during the
 	// call. whole marks the end of the body, and p may then be empty.
 	Body(p []byte, whole bool)
-	// Drained is called when the client has caught up, so that [RequestContext].Over is false again.
+	// Drained is called when the client has caught up with the response, so that [RequestContext].Congested is false
+	// again.
 	Drained()
 	// Disconnected is called when the client has disconnected or is being disconnected. The request must not be used
 	// afterwards.
 	Disconnected()
-	// Abandoned is called if the request ends prematurely, before Left and before the access log is written. The
-	// argument is the request's session, or nil for a subrequest.
+	// Abandoned is called if the request ends prematurely, before Disconnected is called and the access log is written.
+	// sess is the request's session, or nil for a subrequest.
 	Abandoned(sess session.Session)
 	// OutlastsHalfClose reports whether the response may go on indefinitely after the client has half-closed its
-	// connection. If not, the client counts as gone when its FIN comes long after the request, or after 5 s without
-	// progress following an early FIN.
+	// connection. If not, the client counts as disconnected when its FIN arrives long after the request, or when the
+	// response makes no progress for 5 s after an early FIN.
 	OutlastsHalfClose() bool
 	// HalfClosed is called when the client has half-closed its connection after the request.
 	HalfClosed()
@@ -48,11 +49,11 @@ type RequestHandler interface {
 // [RequestHandler.Disconnected] or a successful Retry. A handler may end the request from within a callback, even [Handler.Serve]; the
 // end takes effect when the callback returns.
 type Requester interface {
-	// Request returns the client's request, which is valid until Site.Visit returns.
+	// Request returns the client's request, which is valid until [Handler.Serve] returns.
 	Request() *session.Request
 	Worker() *session.Worker
 	RemoteAddr() netip.AddrPort
-	// Connection returns the client's connection. It may be called only while RemoteAddr is valid.
+	// Connection returns the client's connection. It may be called only while RemoteAddr returns a valid address.
 	Connection() session.Transport
 	// LocalAddr returns the address to which the client connected, or the zero value if it is unknown.
 	LocalAddr() netip.AddrPort
@@ -93,13 +94,13 @@ func OriginOf(r Requester) outcomes.Client {
 	}
 }
 
-// A RequestContext is one HTTP request of a connected client, with the means to respond. To [Requester] it adds a request body,
-// backpressure, interim responses and upgrades. Stream may be called instead of Respond, and Answer completes the request
-// as End does.
+// A RequestContext is one HTTP request of a connected client, together with its response writer. It extends [Requester]
+// with a request body, backpressure, interim responses and upgrades. Stream may be called instead of Respond, and
+// SendReply completes the request as End does.
 type RequestContext interface {
 	Requester
-	// Reply returns a response for the handler to fill in. The response is sent by Answer or when Site.Visit returns,
-	// and is valid until then.
+	// Reply returns a response for the handler to fill in. The response is sent by SendReply or when [Handler.Serve]
+	// returns, and is valid until then.
 	Reply() *http1.Reply
 	SendReply()
 
@@ -111,8 +112,8 @@ type RequestContext interface {
 	// Stream sends the status line and header of Reply. The body of length bytes follows through Write or SendFile. If
 	// length is negative, the server chooses the framing.
 	Stream(length int64)
-	// Switch responds with 101, and then relays bytes between the client and the backend connection server, which it takes
-	// ownership of. first has the bytes already read from server. The handler's only further event is Left.
+	// Switch responds with 101, and then relays bytes between the client and server, a backend connection that it takes
+	// ownership of. first holds the bytes already read from server. The handler's only further event is Disconnected.
 	Switch(reason []byte, fields []http1.Field, server session.Transport, first []byte)
 	// SendFile sends n bytes of the response body from a file, as [session.Transport].SendFile does. It is unsupported
 	// if the server has to frame or change the body.
@@ -122,10 +123,11 @@ type RequestContext interface {
 	SpliceFrom(fd, n int) (moved int)
 	// CloseWrite half-closes the client's connection after a close-delimited response. The client may keep sending.
 	CloseWrite()
-	// Congested reports whether the handler should stop writing until Visitor.Drained is called, as when the client reads
-	// slowly.
+	// Congested reports whether the handler should stop writing until [RequestHandler.Drained] is called, as when the
+	// client reads slowly.
 	Congested() bool
-	// IsWaitingForCompressor reports whether writing is held up only to let the loop's other connections run, and not by a slow client.
+	// IsWaitingForCompressor reports whether writing is held up by response compression, which yields to the loop's
+	// other connections, rather than by a slow client.
 	IsWaitingForCompressor() bool
 	// Room returns how many bytes should be written now at most: 0 under backpressure, and few if the response is rate-limited
 	// or the HTTP/2 connection is congested.
@@ -133,7 +135,8 @@ type RequestContext interface {
 	// Pause stops the delivery of the request body, and Resume continues it.
 	Pause()
 	Resume()
-	// CheckReset reports whether a paused client has reset its connection, which nothing else would notice. Left follows.
+	// CheckReset reports whether the client has reset its connection, which goes unnoticed while reading is paused. If
+	// so, [RequestHandler.Disconnected] is called afterwards.
 	CheckReset() bool
 }
 
