@@ -20,9 +20,9 @@ type counts [shards]struct {
 	open map[uint64]count
 }
 
-// A count holds the number of connections of one key. A client that has closed a connection may already be
-// reconnecting, so closing connections do not count toward the limit, up to the limit's own size or minClosingRoom,
-// whichever is larger.
+// A count holds the number of connections of one key, and how many of them are closing. Closing connections do not
+// count toward the limit, because their client may already be reconnecting. At most max(limit, minClosingRoom) are
+// exempt in this way.
 type count struct{ all, closing int32 }
 
 const minClosingRoom = 8
@@ -31,7 +31,7 @@ func (n count) isFull(limit int) bool {
 	return int(n.all)-min(int(n.closing), max(limit, minClosingRoom)) >= limit
 }
 
-// add counts a connection for key, and reports whether it did. It does not if key has reached the limit limit.
+// add counts one more connection for key. It reports false, and counts nothing, if key is already at its limit.
 func (c *counts) add(key uint64, limit int) (added bool) {
 	if key == 0 {
 		return true
@@ -57,7 +57,7 @@ func (c *counts) has(key uint64, limit int) bool {
 	return key != 0 && s.open[key].isFull(limit)
 }
 
-// adjust adds by to the count of a key that has at least one connection.
+// adjust changes the count of key by the amounts in by. The key must have at least one connection.
 func (c *counts) adjust(key uint64, by count) {
 	if key == 0 {
 		return
@@ -105,8 +105,8 @@ type user struct {
 	name    string
 }
 
-// Reserve counts a new connection from addr, or returns the option that it would exceed. user is "" without a login.
-// l may be nil.
+// Reserve counts a new connection from addr toward the connection limits. If a limit is reached, it counts nothing and
+// returns that limit's option. user is "" without a login. l may be nil.
 func (l *Limits) Reserve(addr netip.Addr, user string) (_ Claim, exceeded Option) {
 	c := l.claimFor(addr, user)
 	switch {
@@ -148,7 +148,8 @@ func (l *Limits) FullKeys(addr netip.Addr, user string) (keys []uint64) {
 	return keys
 }
 
-// Recount replaces old, the claim of an established connection, by one under l, even if that exceeds a limit. l may be nil.
+// Recount releases old, the claim of an established connection, and returns a new claim under the limits l, even if
+// that exceeds them. l may be nil.
 func (l *Limits) Recount(old Claim, addr netip.Addr, user string) Claim {
 	c := l.claimFor(addr, user)
 	if c == old {

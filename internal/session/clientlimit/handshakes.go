@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// The table of handshake rates has room for 131,072 clients in 4 MiB.
+// These dimensions give the table of handshake rate limiters room for 131,072 clients in 4 MiB.
 const (
 	setsPerShard = 256
 	setSize      = 8
@@ -26,13 +26,14 @@ type buckets [shards]struct {
 
 type bucket struct {
 	client client
-	fullAt time.Duration // since epoch
+	fullAt time.Duration // when the bucket is full again, as time since epoch
 }
 
 // epoch is the origin of the buckets' times, which puts them on the monotonic clock.
 var epoch = time.Now()
 
-// update replaces the time at which the bucket of c is full by the result of fn.
+// update sets the time at which the token bucket of the client c is full again to the result of fn, which gets the
+// current value.
 func (t *Tables) update(c client, fn func(fullAt time.Duration) time.Duration) {
 	hash := maphash.Comparable(t.seed, c)
 	s := &t.handshakes[hash%shards]
@@ -64,8 +65,8 @@ func (l *Limits) Handshake(addr netip.Addr, now time.Time) (wait time.Duration) 
 	return l.take(l.service, addr, now)
 }
 
-// InvalidAck is like [Limits.Handshake], for an invalid acknowledgement of a resumable stream. These use a separate
-// bucket, because an honest client sends one whenever its acknowledgement crosses the end of the stream.
+// InvalidAck is like [Limits.Handshake], but rate-limits invalid acknowledgements of resumable streams. They use a
+// separate bucket, because even an honest client sends one if its stream ends while an acknowledgement is in transit.
 func (l *Limits) InvalidAck(addr netip.Addr, now time.Time) (wait time.Duration) {
 	return l.take(^l.service, addr, now)
 }
@@ -76,11 +77,11 @@ func (l *Limits) take(service uint64, addr netip.Addr, now time.Time) (wait time
 		return 0
 	}
 	c.service = service
-	const longest = 1 << 61 // 73 years: sums with it do not overflow
+	const longest = 1 << 61 // a cap of 73 years, so that the sums below cannot overflow
 	each := time.Duration(float64(time.Second) / l.Handshakes.PerSecond)
 	refill, at := time.Duration(min(float64(each)*l.Handshakes.Burst, longest)), now.Sub(epoch)
 	l.tables.update(c, func(fullAt time.Duration) time.Duration {
-		current := min(max(fullAt, at), at+refill) // fullAt may stem from a slower rate before a reload
+		current := min(max(fullAt, at), at+refill) // clamp, since a reload may have changed the rate
 		switch wait = max(current+each-refill-at, 0); {
 		case l.readOnly:
 			return fullAt

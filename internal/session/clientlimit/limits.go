@@ -48,7 +48,7 @@ func (r Rate) IsSet() bool { return r.PerSecond > 0 }
 
 // Rules are the limits of one service. A zero field is no limit.
 type Rules struct {
-	Service         string // rules with the same name share their counts
+	Service         string // the service's name; rules with the same name share their counts
 	Allow, Deny     []netip.Prefix
 	IPv6Prefix      int // leading bits of an IPv6 address that identify a client
 	Handshakes      Rate
@@ -72,7 +72,7 @@ func NewTables() *Tables { return &Tables{seed: maphash.MakeSeed()} }
 type Limits struct {
 	Rules
 	tables   *Tables
-	service  uint64 // hash of the name, equal in all processes
+	service  uint64 // hash of the service's name, the same in every process
 	networks Networks
 	readOnly bool
 }
@@ -100,7 +100,7 @@ func (l *Limits) clientAt(addr netip.Addr) (c client, ok bool) {
 		return c, false
 	}
 	if addr.Is6() {
-		p, _ := addr.Prefix(l.IPv6Prefix) // it fails only for a length outside 0 to 128
+		p, _ := addr.Prefix(l.IPv6Prefix) // cannot fail for a length from 0 to 128
 		addr = p.Addr()
 	}
 	return client{l.service, addr.As16()}, true

@@ -31,8 +31,8 @@ type Meter struct {
 	waiting         bool
 }
 
-// lateness is how late a timer may fire. A connection that waits earns tokens for that long beyond its burst, so that it
-// gets its whole rate even if the burst is a single message.
+// lateness is how late a timer may fire. A throttled connection may accumulate this much time's worth of tokens beyond
+// its burst, so that late timers do not lower its rate even if the burst is a single message.
 const lateness = 300 * time.Millisecond
 
 // SetLimits sets the limits of m and fills its buckets, unless m already has these limits.
@@ -78,8 +78,8 @@ func (m *Meter) Charge(messages, bytes int) {
 	m.bytes -= float64(bytes)
 }
 
-// Wait returns how long the connection has to wait for its next token, and for which option. It returns None if both
-// buckets have one.
+// Wait returns how long the connection has to wait for its next token, and the option whose limit causes the wait. It
+// returns 0 and None if both the byte and the message bucket have a token.
 func (m *Meter) Wait() (time.Duration, Option) {
 	tokens, rate, option := m.bytes, m.limits.Bytes, ByteRate
 	if whole(tokens, rate) > 0 {

@@ -9,7 +9,7 @@ import (
 // Networks are the allowed and denied networks of a service. They find the longest prefix that contains an address,
 // with one lookup for each prefix length in use. The zero value denies nobody.
 type Networks struct {
-	verdicts map[netip.Prefix]Option // None or Deny
+	verdicts map[netip.Prefix]Option // None for an allowed network, Deny for a denied one
 	v4, v6   []int                   // the prefix lengths in use, longest first
 	unlisted Option
 }
@@ -46,8 +46,8 @@ func (n *Networks) add(list []netip.Prefix, verdict Option) {
 	}
 }
 
-// Denies returns the option that keeps addr out, or None. The most specific network decides, and Deny wins a tie. An
-// address in neither list, and a peer without one, is denied only if Allow lists a network.
+// Denies returns the option that rejects addr, or None if addr is allowed. The most specific network decides, and Deny
+// wins a tie. An address in neither list, or a peer without an IP address, is rejected only if there is an allow list.
 func (n *Networks) Denies(addr netip.Addr) Option {
 	addr, isIP := canonical(addr)
 	if !isIP {
@@ -61,7 +61,7 @@ func (n *Networks) Denies(addr netip.Addr) Option {
 		lengths = n.v4
 	}
 	for _, bits := range lengths {
-		p, _ := addr.Prefix(bits) // the length is that of a prefix of the same family
+		p, _ := addr.Prefix(bits) // cannot fail, because the lengths match the address family
 		if verdict, listed := n.verdicts[p]; listed {
 			return verdict
 		}
