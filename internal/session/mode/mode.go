@@ -5,10 +5,10 @@ package mode
 // Strategy says when the gateway connects to the backend.
 type Strategy uint8
 
-// The strategies of property connect.strategy.
+// The values of the property connect.strategy.
 const (
 	Immediate Strategy = iota // when the client arrives
-	Prepared                  // before clients arrive, prepared.connection.count at a time
+	Prepared                  // before clients arrive, keeping prepared.connection.count connections ready
 	Deferred                  // with the client's first message
 )
 
@@ -26,11 +26,11 @@ const (
 // forwarded.
 type Outage uint8
 
-// The values of Outage say which ends of a backend connection count as outages.
+// The values of Outage. Each says when the end of a backend connection is reported to the client as an outage.
 const (
-	AnyEnd  Outage = iota // every end, including the clean close of a tcp backend that is being stopped
-	Failure               // only failures: a clean close of a tcp backend ends the session normally
-	Never                 // none: the close code is always 1000
+	AnyEnd  Outage = iota // always, even if a TCP backend closes cleanly because it is being stopped
+	Failure               // only after a failure; a clean close of a TCP backend is a normal close
+	Never                 // never; the close code is always 1000
 )
 
 // A Handover says in which cases a client stays connected when its WebSocket backend closes. The session then fails
@@ -59,7 +59,7 @@ const (
 // Forwarded says what an http.proxy does with the client's X-Forwarded-* and Forwarded headers.
 type Forwarded uint8
 
-// The values of use-forwarded.
+// The values of the property use-forwarded.
 const (
 	Ignore  Forwarded = iota // passed through
 	Exclude                  // removed

@@ -6,13 +6,13 @@ type EventIDs uint8
 // The values of kz:client.event.ids.
 const (
 	IDsForAll   EventIDs = iota
-	IDsByAccept          // clients that accept text/event-stream, or resume with such an ID
+	IDsByAccept          // only clients that accept text/event-stream, or resume with a gateway ID
 	NoIDs
 )
 
 // Credentials says which parts of its first request a client has to repeat to resume a session.
 type Credentials struct {
-	Explicit                 bool // only the listed ones; otherwise those that look like a login
-	Any                      bool // any one long value, whatever its name
+	Explicit                 bool // require only the names listed below, not those that look like a login
+	Any                      bool // require any one cookie with a random-looking value, whatever its name
 	Cookies, Headers, Params []string
 }
