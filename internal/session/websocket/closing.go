@@ -19,8 +19,8 @@ type CloseFrame struct {
 // A Closing is the state of a closing handshake; the package documentation has the diagram. Its exported fields are
 // saved in snapshots.
 type Closing struct {
-	// Own and Peer are the Close frames of both sides. Own is sent at the next frame boundary, and the state then becomes
-	// [session.StateClosing].
+	// Own is the gateway's Close frame, and Peer is the peer's. Own is sent at the next frame boundary, and the state
+	// then becomes [session.StateClosing].
 	Own, Peer CloseFrame
 	Discards  bool // The peer's messages are being discarded.
 	IsGateway bool // The peer is another gateway, which omits its Close frame only after a failure.
@@ -30,7 +30,8 @@ type Closing struct {
 	hasAll    bool // The peer sent a FIN instead of a Close frame, but has received everything; see HasReceivedAll.
 }
 
-// ReportProgress sends a Pong to a peer that waits for our Close frame, so that another gateway keeps waiting.
+// ReportProgress sends a Pong to a peer that is waiting for our Close frame. If the peer is another gateway, that
+// extends its close timeout.
 func (s *Conn) ReportProgress() {
 	if s.AwaitsAnswer() && !s.t.Congested() {
 		s.sendPong([]byte(signOfLife))
@@ -72,8 +73,8 @@ func (s *Conn) AwaitsAnswer() bool {
 	return s.State == session.StateOpen && s.hasBegunClosing() && s.extra.closing.Peer.Code != 0
 }
 
-// ForwardedCode returns the code of the peer's Close frame while the service has yet to answer it, and otherwise 0. An answer
-// that only waits for the end of an outgoing frame counts as given.
+// ForwardedCode returns the code of the peer's Close frame while the service has yet to answer it, and otherwise 0. It
+// also returns 0 if the answer is merely waiting for the end of an outgoing frame.
 func (s *Conn) ForwardedCode() wsproto.Code {
 	if !s.AwaitsAnswer() || s.closing().Own.Code != 0 {
 		return 0
@@ -118,7 +119,7 @@ func (s *Conn) Close(code wsproto.Code, reason string) {
 	case s.State == session.StateOpen && omitsCloseFrame:
 		s.cut()
 	case s.AwaitsAnswer() && code == wsproto.CodeNormal && s.IsIncomplete():
-		// Messages were lost, but answering with 1000 would confirm their delivery.
+		// Messages were lost, so omit the Close frame: answering with 1000 would confirm their delivery.
 		s.cut()
 	default:
 		s.CloseWrite(code, reason)
@@ -150,7 +151,7 @@ func (s *Conn) cut() {
 	backendMayReply := s.isBackend() && !s.Out.IsEmpty()
 	if s.out.inFrame {
 		s.MarkIncomplete()
-	} else if s.In.Messages > 0 || backendMayReply { // A backend may yet reply, and close, before it reads our FIN.
+	} else if s.In.Messages > 0 || backendMayReply { // A backend could reply and close before it reads our FIN.
 		s.sendPong([]byte(signOfLife))
 	}
 	s.sent()
@@ -243,8 +244,8 @@ func (s *Conn) startClock() {
 	s.t.SetTimeout(clock.Interval())
 }
 
-// checkClosing handles the timer during the closing handshake. There is no timeout while it is the peer that waits for
-// us.
+// checkClosing enforces the close timeout when the timer fires during the closing handshake. No timeout applies while
+// the peer is waiting for our Close frame.
 func (s *Conn) checkClosing() {
 	c := s.closing()
 	if c.Own.Code == 0 {
@@ -263,13 +264,14 @@ func (s *Conn) checkClosing() {
 		s.MarkIncomplete()
 	}
 	s.lose(os.ErrDeadlineExceeded)
-	if s.Out.IsEmpty() && s.t.Sending() { // Only the Close frame is undelivered.
+	if s.Out.IsEmpty() && s.t.Sending() { // Reset rather than wait: only the Close frame is undelivered.
 		s.t.Abort()
 	}
 	s.t.CloseFast()
 }
 
-// readWhileClosing is called for each read p, and reports whether it is to be decoded.
+// readWhileClosing is called for each read p during the closing handshake, and reports whether p should still be
+// decoded.
 func (s *Conn) readWhileClosing(p []byte) bool {
 	c := s.closing()
 	c.clock.Heard(s.Worker())
@@ -383,7 +385,7 @@ func (s *Conn) lose(cause error) {
 // finish tells the service, once, that the session is over.
 func (s *Conn) finish(code wsproto.Code, reason []byte, cause error) {
 	s.State = session.StateEnded
-	defer s.answerPendingPing() // The Ping's sender may outlive this connection, through a handover or a resumed session.
+	defer s.answerPendingPing() // The sender of a forwarded Ping may outlive this connection, and needs its Pong.
 	if s.IsReported() {
 		return
 	}

@@ -69,7 +69,7 @@ func (c *compression) mayPass(s *Conn) bool {
 // even after an error. The buffer is nil if the message can be forwarded without being decompressed.
 func (c *compression) decode(s *Conn, op wsproto.Opcode, deflated []byte, pause wsproto.Pause) (*buffers.Buffer, error) {
 	if c.mayPass(s) && c.isKnownValid(op, deflated, pause) && c.mayPass(s) {
-		// The receiver is checked twice, because it may have changed while c.harmless yielded to the event loop.
+		// mayPass is checked twice, because the receiver may have changed while isKnownValid yielded to the event loop.
 		return nil, nil
 	}
 	out, err := c.inflate(deflated, pause)
@@ -79,7 +79,8 @@ func (c *compression) decode(s *Conn, op wsproto.Opcode, deflated []byte, pause 
 	return out, err
 }
 
-// deliver gives the receiver a message in f, according to the results of decode.
+// deliver passes a message to the receiver, using f as scratch space. content and err are the results of decode. After
+// an error it fails the connection instead.
 func (c *compression) deliver(s *Conn, f *wsproto.Frame, op wsproto.Opcode, deflated []byte, content *buffers.Buffer, err error) {
 	if err != nil {
 		s.Fail(err)
@@ -120,7 +121,7 @@ func (c *compression) isKnownValid(op wsproto.Opcode, deflated []byte, pause wsp
 }
 
 // PassDeflated makes a client's connection deliver its messages still compressed if the backend connection has
-// negotiated compression too. The other direction needs no such switch.
+// negotiated compression too. Backend connections need no such call, because they never decompress.
 func PassDeflated(client, backend session.Channel) {
 	if n := Of(client); n != nil && !n.IsLink() && n.extra != nil && n.extra.deflate != nil {
 		n.extra.deflate.passes = Deflates(backend)
@@ -133,8 +134,8 @@ func Deflates(backend session.Channel) bool {
 	return s != nil && s.isBackend() && s.extra.dialed.deflates
 }
 
-// DeflateSnapshot is the first snapshot format version that supports a compressing backend together with message replay.
-// An earlier release would replay compressed messages as plain ones.
+// DeflateSnapshot is the first snapshot format version that can hold compressed backend messages in a replay buffer. A
+// release that reads only older versions would replay them as uncompressed messages.
 const DeflateSnapshot = 5
 
 func (c *compression) release() {

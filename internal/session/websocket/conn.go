@@ -79,7 +79,7 @@ func (s *Conn) begin(u *session.Upgrade) {
 	s.recv = session.Discard{}
 	if u.Heartbeat != nil {
 		h := &heartbeat{Receiver: session.Discard{}, ws: s, text: u.Heartbeat}
-		s.recv = h // This comes first, so that messages sent during Open get their progress reports.
+		s.recv = h // Set this before Open, so that messages sent during Open get their progress reports.
 		h.Receiver = r.Open(s, &u.Request)
 	} else {
 		s.recv = r.Open(s, &u.Request)
@@ -263,8 +263,8 @@ func (s *Conn) deliver(f *wsproto.Frame) {
 	}
 }
 
-// bufferFrame reports whether f can be handled now, because it is complete or larger than limit. Otherwise gather buffers
-// the chunk. When the last chunk arrives, f becomes the whole frame, which is valid until release.
+// bufferFrame reports whether f can be handled now, because it is complete or larger than limit. Otherwise it buffers
+// the chunk. When the last chunk arrives, it makes f the whole frame, which is valid until release is called.
 func (s *Conn) bufferFrame(f *wsproto.Frame, limit int64) bool {
 	if f.Whole() || f.Len > limit {
 		return true

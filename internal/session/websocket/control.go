@@ -110,8 +110,8 @@ func (s *Conn) pong(f *wsproto.Frame) {
 	}
 }
 
-// control sends a control frame. Towards a backend it uses a fresh masking key, and leaves the stored key of the data
-// frame alone.
+// control sends a control frame. A frame for a backend gets a fresh masking key, without overwriting the stored key of
+// a partly sent data frame.
 func (s *Conn) control(op wsproto.Opcode, payload []byte) {
 	w := s.Worker()
 	s.Tally.Out.CountControl(op, 1)

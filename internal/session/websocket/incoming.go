@@ -43,7 +43,7 @@ func (s *Conn) returnIncoming(l *loopState) {
 	}
 }
 
-// idleDecoder stands for the decoder of every WebSocket that is between messages.
+// idleDecoder is the shared, read-only decoder state of all WebSockets that are between messages.
 var idleDecoder wsproto.Decoder
 
 // decoder returns the decoder's state, which the caller must not modify.

@@ -165,7 +165,7 @@ func (s *Conn) postpone(rest []byte) {
 	s.t = s.Postpone(s.t, s, rest)
 }
 
-// IsInflating reports whether a received message is being decompressed, or queued for that.
+// IsInflating reports whether a received message is being decompressed, or is queued for decompression.
 func (s *Conn) IsInflating() bool { return s.pendingInflation() != nil }
 
 // Cursor returns the decoder's position in the incoming frames, from which a rate limiter finds message boundaries.

@@ -10,11 +10,13 @@ import (
 // A link is a [Conn] that is the current connection of a resumable session; see package resume. Its traffic is
 // counted, but it is not listed as a session, and the session outlives it.
 
-// A LinkReceiver gets the events of a link. Its last call is Closed after a Close frame, and otherwise Failed.
+// A LinkReceiver gets the events of a link, the current connection of a resumable session. The last call is Closed if
+// the link ends with a Close frame, and Failed otherwise.
 type LinkReceiver interface {
 	session.Receiver
 	session.Forwarder
-	// ReportProgress is called between two messages. next is the size of the one that follows, or 0 for a sign of life.
+	// ReportProgress is called between two messages to send the client a progress report. next is the size of the
+	// following message, or 0 if the report is only a sign of life.
 	ReportProgress(next int64)
 	// Failed is called when the connection is lost. err is a [*wsproto.CloseError] if the client violated the protocol.
 	Failed(link session.Channel, err error)
@@ -24,10 +26,11 @@ type LinkReceiver interface {
 	// counts as gone. ws.inactivity.timeout takes precedence. After a binary upgrade it is called before the receiver has
 	// been given the link.
 	SilenceLimits(link *Conn) (ping, limit time.Duration)
-	// ClientGone is called when the client has been silent for the limit.
+	// ClientGone is called when the client has been silent for the limit that SilenceLimits returned.
 	ClientGone()
-	// AbsentAfter returns the silence after which the client counts as absent while its link is open, or 0 for never. The
-	// receiver then ends the session of a vanished client itself, so a backend need not miss a Pong to learn of that.
+	// AbsentAfter returns how long the client may be silent before it counts as absent although its connection is open,
+	// or 0 for never. If it is not 0, the gateway may answer a backend's pings for the client, because the receiver
+	// detects a vanished client itself.
 	AbsentAfter() time.Duration
 }
 
@@ -97,7 +100,8 @@ func (s *Conn) SetLinkReceiver(recv LinkReceiver) {
 	}
 }
 
-// ReassignLink applies the route, options and rate limits of the resumable session carried to s, its current connection.
+// ReassignLink makes s use the route, options and rate limits of carried, the resumable session whose current
+// connection it is.
 func (s *Conn) ReassignLink(carried session.Session) {
 	w, r, owners := s.Worker(), carried.Route(), session.OwnersOf(carried)
 	if s.Route() != r || len(owners) > 0 {

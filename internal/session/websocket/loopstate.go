@@ -8,8 +8,8 @@ import (
 	"github.com/kzfast/kzfast/wsproto"
 )
 
-// A loopState is the state that the WebSockets of one loop share. It is reached through the worker, which saves a
-// pointer in each Conn.
+// A loopState is the state that the WebSockets of one loop share. It is stored in the worker, so that a Conn needs no
+// pointer to it.
 type loopState struct {
 	worker *session.Worker
 

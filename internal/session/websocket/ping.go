@@ -26,8 +26,9 @@ type pendingPings struct {
 	isOvertaken bool // The gateway has since sent its own Ping, and the peer may answer only the newest Ping.
 }
 
-// ownPingPrefix and a hop count of one byte are the payload of a gateway's own Ping where pings are forwarded. Each
-// gateway raises the count in a Ping that it forwards and lowers it in the Pong, so a Pong with 0 is always its own.
+// ownPingPrefix, followed by a one-byte hop count, is the payload of a gateway's own Ping when ping forwarding is on.
+// Each gateway increments the count in a Ping that it forwards, and decrements it in the Pong. A Pong with the count 0
+// therefore answers the gateway's own Ping.
 const ownPingPrefix = "kzfast"
 
 // hopCount returns a pointer to the hop count in payload, or nil if the Ping did not originate at a gateway.
@@ -46,7 +47,8 @@ func (s *Conn) ownPing() []byte {
 	return []byte(ownPingPrefix + "\x00")
 }
 
-// signOfLife is the payload of a Pong that reports progress. The next gateway does not forward it.
+// signOfLife is the payload of an unsolicited Pong that reports progress. A gateway that receives it does not forward
+// it.
 const signOfLife = ownPingPrefix + "\x00"
 
 // AppendSignOfLife appends to dst an unsolicited Pong frame, which tells the recipient that the other end of a proxied
@@ -85,7 +87,8 @@ func ReportStream(client session.Channel) {
 	}
 }
 
-// forwardsPings reports whether s takes part in forwarding. KAAZING's extensions have pings of their own.
+// forwardsPings reports whether pings are forwarded to and from s. They are not if s uses KAAZING's extensions, which
+// have pings of their own.
 func (s *Conn) forwardsPings() bool {
 	r := s.Route()
 	if r == nil || !r.Options.ForwardControl || s.State != session.StateOpen {
@@ -115,8 +118,8 @@ func (s *Conn) onPing(f *wsproto.Frame) {
 		s.pong(f)
 		return
 	}
-	// A resumable client pings to test its connection. Answer at once, because reconnecting would not help against a busy
-	// backend.
+	// A resumable client pings to test its connection, so answer at once. If a busy backend delayed the Pong, the
+	// client would reconnect for nothing.
 	if s.IsLink() && !s.t.Congested() {
 		s.sendPong(s.ownPing())
 	}
@@ -159,7 +162,7 @@ func (s *Conn) answerForLateClient() {
 	p.answer()
 }
 
-// answer sends the Pong for the latest Ping, unless the gateway has done so.
+// answer sends the Pong for the latest forwarded Ping to its sender, unless the gateway has already answered it.
 func (p *pendingPings) answer() {
 	if !p.isAnswered && p.from.State == session.StateOpen {
 		p.from.sendPong([]byte(p.latest))

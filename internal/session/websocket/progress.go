@@ -16,9 +16,10 @@ import (
 // messages, so the size of a long message is announced before it.
 
 const (
-	// longMessage is the size in bytes from which a message is announced. At 58 kbit/s it takes half a heartbeat interval.
+	// longMessage is the size in bytes from which a message's size is announced to the client in advance. At 58 kbit/s
+	// such a message takes half a heartbeat interval, so a slow client could take the wait for a dead connection.
 	longMessage = 16 << 10
-	// UnknownSize is announced for a message whose first frame does not tell its size.
+	// UnknownSize is the size that is announced for a fragmented message, whose total size is not known in advance.
 	UnknownSize = 1 << 20
 
 	reportInterval = time.Second
@@ -30,9 +31,9 @@ func WantsProgress(r *http1.Request) bool {
 	return string(value) == "Y" || bytes.Contains(r.RawQuery, []byte("&.kh=progress"))
 }
 
-// IsUploadReportDue reports whether a client should be told that its upload is still arriving, which happens at most once
-// a second. n is the size of the read at the tick now. last is the tick of the previous read, and isMidway says that it
-// ended inside a message.
+// IsUploadReportDue reports whether a client should be told that its upload is still arriving, which happens at most
+// once a second. now and n are the tick and the size of the current read. last is the tick of the previous read, and
+// isMidway is set if that read ended inside a message.
 func IsUploadReportDue(last, now uint32, n int, isMidway bool) bool {
 	interval := session.TicksOf(reportInterval)
 	if last/interval == now/interval {
@@ -63,8 +64,8 @@ func AppendNextMessageSize(dst []byte, next int64) []byte {
 	return strconv.AppendInt(append(dst, ' '), next, 10)
 }
 
-// SetProgress turns progress reports on or off. They stay off with KAAZING's text pings, under which they would need
-// escaping.
+// SetProgress turns progress reports on or off. They stay off if the client uses KAAZING's ping-pong extension, because
+// it would require them to be escaped.
 func (s *Conn) SetProgress(on bool) {
 	s.silence &^= reports
 	if on && !s.textPings() {

@@ -28,8 +28,8 @@ func (s *Conn) applyOptions(r *session.Route) {
 	s.arm()
 }
 
-// Rehome gives this backend connection a new receiver and the options d after a reload. A nil d preserves the inactivity
-// timeout.
+// Rehome gives this backend connection a new receiver and the options d after a reload. If d is nil, the connection
+// keeps its current inactivity timeout.
 func (s *Conn) Rehome(recv session.Receiver, d *session.Dialing, _ session.DialInfo) {
 	if d == nil {
 		d = &session.Dialing{Inactivity: s.extra.dialed.Inactivity}

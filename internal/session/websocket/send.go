@@ -258,8 +258,8 @@ func appendMarked(dst []byte, p *session.Positions, burst []byte) []byte {
 	return wsproto.AppendFrame(append(dst, burst...), wsproto.OpText, []byte("\uf0ffP"+p.Token+p.Last()))
 }
 
-// keepingMask returns the decoder limits for the next frame. If the payload is only forwarded, they leave it masked,
-// which saves a pass over it.
+// keepingMask returns the decoder limits for the next frame. If the payload will only be forwarded, the result tells
+// the decoder not to unmask it, which saves a pass over the data.
 func (s *Conn) keepingMask(limits *wsproto.Limits) *wsproto.Limits {
 	if r := s.recv.Pair(); r == nil || s.extra != nil || s.heartbeat() != nil || !r.CanForwardMasked(s) {
 		return limits

@@ -52,7 +52,8 @@ func (s silence) lasts(w *session.Worker) time.Duration {
 	return session.DurationOf((w.Ticks()<<flagBits - uint32(s&^flags)) >> flagBits)
 }
 
-// check returns the action that the idle time calls for under the timeout limit.
+// check returns whether to wait, ping the peer or close the connection, given the peer's idle time and the inactivity
+// timeout limit.
 func (s *silence) check(w *session.Worker, limit time.Duration) idleAction {
 	if *s&paused != 0 {
 		s.heard(w)
@@ -74,7 +75,8 @@ func (s *silence) pingedAfter(w *session.Worker, d time.Duration) {
 	*s |= pinged
 }
 
-// allow leaves the peer at least half of limit to respond, since a reload may have just shortened the timeout.
+// allow caps the recorded idle time at half of the timeout limit, so that the peer still has time to respond after a
+// reload has shortened the timeout.
 func (s *silence) allow(w *session.Worker, limit time.Duration) {
 	if limit > 0 {
 		s.shortenTo(w, limit/2)
@@ -93,7 +95,7 @@ func (s silence) next(w *session.Worker, limit time.Duration) time.Duration {
 	if s&pinged == 0 {
 		limit = half
 	}
-	return max(min(limit-s.lasts(w), half), time.Millisecond) // A Pong may restart the idle time at any moment.
+	return max(min(limit-s.lasts(w), half), time.Millisecond) // Wait at most half, since a Pong may reset the idle time.
 }
 
 // inactivity returns the connection's inactivity timeout, or 0 if it has none.

@@ -31,20 +31,20 @@ type WebSocketSnapshot struct {
 	Heartbeat []byte
 	Progress  bool         // The client gets progress reports.
 	Marks     bool         // The client is sent position markers; see [session.Positions].
-	Mover     string       // Mover is the move token of a client that has not been asked to move yet.
+	Mover     string       // Mover is the client's [session.MoveToken], or "" once it was asked to move.
 	Deflate   *KeptDeflate // Deflate is nil unless the client has negotiated permessage-deflate.
 	Extension *ExtensionSnapshot
 	Deflates  bool          // The peer is a backend that has negotiated permessage-deflate.
 	Mask      [4]byte       // Mask is the masking key of the frame that is being sent to a backend.
 	Receiver  any           // Receiver is the snapshot of the service's state. Only clients have one.
-	State     session.State // State is set for a backend or a link. A client's state is in [session.Snapshot].
+	State     session.State // State is set only for a backend, or for a resumable session's connection.
 	Throttle  *session.ThrottleSnapshot
 	Closing   *Closing
 
-	// These fields count the traffic of a backend. That of a client is in [session.Snapshot].
+	// In and Out count the traffic of a backend connection. A client's traffic is in [session.Snapshot].
 	In, Out  session.Volume
 	Done     session.Workload // Done estimates how long the backend has spent processing what it was sent.
-	Workload time.Duration    // Workload is the backend's remaining work. Release 1.6.0 has only this field.
+	Workload time.Duration    // Workload is the backend's remaining work, for release 1.6.0, which lacks Done.
 }
 
 // A KeptDeflate is the snapshot of the incomplete compressed messages from and to a client.
@@ -67,8 +67,8 @@ type ExtensionSnapshot struct {
 	Out                wsx.KeptSender
 }
 
-// Snapshot returns a *[WebSocketSnapshot] snapshot for a binary upgrade, and adds the connection to p. It reports false if the new
-// process cannot take the session over, as during a handshake.
+// Snapshot returns a *[WebSocketSnapshot] for a binary upgrade, and adds the connection to p. It reports false if the
+// new process cannot take the session over, as during a handshake.
 func (s *Conn) Snapshot(p session.Passage) (any, bool) {
 	if s.isHandshaking() {
 		return nil, false
@@ -89,7 +89,7 @@ func (s *Conn) Snapshot(p session.Passage) (any, bool) {
 		}
 		if x.deflate != nil {
 			k.Deflate = x.deflate.snapshot()
-			k.InFrame = k.InFrame && !k.Deflate.InFrame // Undo the effect of holdClose, which an earlier release would misread.
+			k.InFrame = k.InFrame && !k.Deflate.InFrame // Clear the flag that holdClose sets, which older releases would misread.
 		}
 		if x.ext != nil {
 			k.Extension = x.ext.snapshot(w)
