@@ -49,9 +49,9 @@ func (s *WebSocket) awaitCloseResponse() {
 	s.after(s.clock.Interval())
 }
 
-// isCloseOverdue reports whether the wait for the client's CLOSE has timed out. Checking the clock also reports the
-// client's progress to the service. While the gateway's CLOSE is still queued, the limit is DetachTimeout for the next
-// downstream request instead.
+// isCloseOverdue reports whether the wait for the client's CLOSE has timed out, and reports the client's progress to
+// the service as a side effect. While the gateway's CLOSE is still queued, the client instead has DetachTimeout to
+// request the next downstream.
 func (s *WebSocket) isCloseOverdue() bool {
 	hasExpired := s.clock.Check(s.w.Worker, s.closingPeer())
 	if len(s.queued()) == 0 {
@@ -79,8 +79,8 @@ func (s *WebSocket) sendClose() bool {
 // closeFrameBytes is the size of CLOSE in a downstream.
 const closeFrameBytes = 4
 
-// peerClosed handles the client's CLOSE. It counts as the response to the gateway's CLOSE, unless messages ahead of
-// that one are still unsent.
+// peerClosed handles the client's CLOSE. It counts as a clean response to the gateway's CLOSE, unless messages that
+// precede the gateway's CLOSE are still unsent.
 func (s *WebSocket) peerClosed() {
 	s.set(modePeerClosed, true)
 	s.set(modeTakesLast, false)
@@ -92,7 +92,7 @@ func (s *WebSocket) peerClosed() {
 			return
 		}
 	} else if t := s.unreceived(); len(s.queued()) > closeFrameBytes || t != nil && t.Pending() > queueHigh {
-		// Smaller amounts may be only framing.
+		// Messages are still unsent. The thresholds ignore smaller amounts, which may be only framing.
 		code = wsproto.CodeAbnormal
 	}
 	s.finish(code)

@@ -12,10 +12,10 @@ import (
 type core struct {
 	session.Entry
 	output
-	ID     wse.ID // appears in the session's URLs
+	ID     wse.ID // the session ID, which appears in the session's URLs
 	recv   session.Receiver
 	out    session.Assembler
-	remote netip.AddrPort // where the first request came from
+	remote netip.AddrPort // the client address of the session's first request
 }
 
 func (w *Table) newCore(id wse.ID, remote netip.AddrPort, bound int32) core {

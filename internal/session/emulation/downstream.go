@@ -14,8 +14,8 @@ import (
 // it.
 func (s *core) idle() time.Duration { return wse.IdleTimeout(s.Route().Options.Inactivity) }
 
-// Supersede ends the current downstream because a new one has been requested. heartbeat is the interval that the client
-// asks for, or 0. The interval in effect is also short enough for any idle timeout that the client was granted.
+// Supersede ends the current downstream response because the client has requested a new one. heartbeat is the heartbeat
+// interval that the client asks for, or 0. A shorter interval is used if the client's idle timeout requires it.
 func (s *WebSocket) Supersede(heartbeat time.Duration) {
 	s.reconnect()
 	s.disarm()
@@ -44,9 +44,9 @@ func (s *WebSocket) StreamHead(r *http1.Reply, p *wse.Params) {
 	}
 }
 
-// Stream takes over conn for a streaming response, whose header block is in the worker's Out buffer. The body begins
-// with a NOP unless isStrict is set. onSent is called with the size of the body so far, before the session can end the
-// response.
+// Stream takes over conn for a streaming downstream response, whose header block is in the worker's Out buffer. The
+// body begins with a NOP frame unless isStrict is set. onSent is called with the size of the body sent so far, before
+// the session can end the response.
 func (s *WebSocket) Stream(conn session.Transport, p *wse.Params, isStrict bool, onSent func(n int)) {
 	w, t := s.w, conn
 	if p.BlockPadding > 0 {
@@ -78,7 +78,8 @@ func (s *WebSocket) Stream(conn session.Transport, p *wse.Params, isStrict bool,
 	s.flushed()
 }
 
-// flushed is called after the whole queue has been written to the response.
+// flushed is called after the whole queue has been written to the response. It ends the response if that is due, and
+// lets a paused service write again.
 func (s *WebSocket) flushed() {
 	drained := s.emptied()
 	switch {
@@ -133,8 +134,8 @@ type padded struct {
 	isOwed bool    // a call of catchUp has been posted
 }
 
-// maxPaddingBurst is the number of padding bytes after which the remaining writes of one loop turn share a single
-// block. Otherwise each echo of a two-byte message would cost as much padding as its client has asked for.
+// maxPaddingBurst limits the padding per loop turn, in bytes. Beyond it, all remaining writes of the turn share one
+// block of padding. Otherwise a client could make each two-byte echo cost kilobytes of padding.
 const maxPaddingBurst = 64 << 10
 
 // Write implements [session.Transport].

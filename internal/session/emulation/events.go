@@ -17,7 +17,7 @@ type EventStream struct {
 	closeCode wsproto.Code // the code passed to CloseWrite
 	cut       sse.Cut      // an incomplete UTF-8 character at the end of the last piece of a byte stream
 	source    bool         // the client is a native EventSource, which never reconnects to an existing stream
-	once      bool         // each response ends with the first event
+	once      bool         // each response ends after one event, for a client behind a buffering proxy
 	block     bool         // each event is followed by padding
 }
 
@@ -33,7 +33,7 @@ func (w *Table) NewEventStream(r *session.Route, remote netip.AddrPort, isEventS
 // Open passes the stream to its service.
 func (s *EventStream) Open(req *session.Request) { s.recv = s.Route().Open(s, req) }
 
-// Reassign moves the stream to r, a route of the next generation.
+// Reassign moves the stream to r, the route that a reload has given it.
 func (s *EventStream) Reassign(r *session.Route, _ session.ClaimHolder) {
 	s.reassign(&s.Entry)
 	s.recv = session.Transfer(r.Service, s, s.recv)
@@ -191,8 +191,8 @@ func (s *EventStream) Timeout() {
 	s.arm()
 }
 
-// SendHeartbeatEarlier moves the next heartbeat forward by pause, a time for which the process was suspended while the
-// client's timeout kept running.
+// SendHeartbeatEarlier makes the next heartbeat due earlier by pause, the time for which the process was suspended. The
+// client's timeout kept running during that time.
 func (s *EventStream) SendHeartbeatEarlier(pause time.Duration) {
 	if s.State == session.StateOpen && !s.held && s.t != nil {
 		s.lastWrite -= session.TicksOf(pause)
@@ -204,5 +204,5 @@ func (s *EventStream) arm() {
 	s.t.SetTimeout(max(eventsKeepAlive-s.since(s.lastWrite), time.Millisecond))
 }
 
-// detachTimeout is how long an event stream waits for its client to reconnect (§6.8).
+// detachTimeout is how long an event stream waits for its client to reconnect (protocol.md §6.8).
 const detachTimeout = 60 * time.Second

@@ -44,8 +44,8 @@ func (s *EventStream) checkClosing() {
 // Close implements [session.Channel]. The response ends with a retry field, which tells the client when to reconnect.
 func (s *EventStream) Close(code wsproto.Code, _ string) { s.end(code, wsproto.CodeNormal) }
 
-// Evict implements [session.Session]. If events may not have arrived, the service gets the code 1001, since 1000 could
-// be taken as confirming them.
+// Evict implements [session.Session]. If some events may not have reached the client, the service gets the close code
+// 1001, because 1000 would suggest that they were delivered.
 func (s *EventStream) Evict() {
 	serviceCode := wsproto.CodeNormal
 	if s.t != nil && !s.Out.IsEmpty() && s.t.Sending() {
@@ -67,7 +67,7 @@ func (s *EventStream) end(code, serviceCode wsproto.Code) {
 	if t := s.t; t != nil {
 		s.w.Out = sse.AppendRetry(s.w.Out[:0], retryAfter(code))
 		t.Write(s.w.Out)
-		if s.detach(); s.Out.IsEmpty() { // the client has nothing to acknowledge, so no shutdown waits for it
+		if s.detach(); s.Out.IsEmpty() { // no events were sent, so do not make a shutdown wait for the client
 			t.CloseFast()
 		}
 	}

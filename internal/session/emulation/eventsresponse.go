@@ -10,8 +10,8 @@ import (
 )
 
 // Stream ends the current response, and takes over t for the next one, whose header block is in the worker's Out
-// buffer. The body begins with first. A client behind a buffering proxy is redirected to the URL sibling, unless that
-// is empty. onSent is as for [WebSocket.Stream].
+// buffer. The body begins with the bytes in first. If sibling is not empty, a client behind a buffering proxy is
+// redirected to that URL. onSent is called with the size of the body sent so far.
 func (s *EventStream) Stream(t session.Transport, p *wse.Params, first []byte, sibling string, onSent func(n int)) {
 	w := s.w
 	if s.t != nil {
@@ -59,7 +59,8 @@ func (s *EventStream) Stream(t session.Transport, p *wse.Params, first []byte, s
 	}
 }
 
-// flushed is called after the whole queue has been written to the response.
+// flushed is called after the whole queue has been written to the response. It ends the response if that is due, and
+// lets a paused service write again.
 func (s *EventStream) flushed() {
 	drained := s.emptied()
 	s.afterWrite(true)
@@ -71,9 +72,9 @@ func (s *EventStream) flushed() {
 	}
 }
 
-// RetryTime returns a random reconnection delay for an EventSource, in milliseconds. EventSource adds no jitter of its
-// own, and all clients of a failed member disconnect at the same moment. The default of browsers is 3 s or more, and
-// Firefox raises anything below 500 ms to 500 ms.
+// RetryTime returns a random reconnection delay for an EventSource, in milliseconds. It is random because all clients
+// of a failed gateway disconnect at the same moment, and EventSource adds no jitter. It is shorter than the browsers'
+// default of 3 s or more, but not below Firefox's minimum of 500 ms.
 func RetryTime() int64 { return 500 + rand.Int64N(500) }
 
 // retryAfter returns the reconnection delay in milliseconds for a stream that the gateway closes with code.

@@ -9,25 +9,25 @@ import (
 	"github.com/kzfast/kzfast/internal/util/buffers"
 )
 
-// An output is the output of a session that outlives its HTTP responses. It writes to the body of the current response,
-// or to a queue until the next response.
+// An output is the sending side of a session that outlives its HTTP responses. It writes to the body of the current
+// response, or to a queue until the next response.
 type output struct {
 	w         *Table
 	t         session.Transport    // the transport of the streaming response; nil while there is none
-	previous  [2]session.Transport // transports of the latest ended responses; a client reads at most two at a time
-	queue     *buffers.Buffer      // data that waits for a response
+	previous  [2]session.Transport // the last ended responses, which the client may still be reading
+	queue     *buffers.Buffer      // data that is waiting for the client's next downstream request
 	sent      int64                // bytes sent in the current response's body
-	limit     int32                // the body size at which the response ends (.kb); 0 for no limit
+	limit     int32                // the body size at which the response ends (parameter .kb); 0 for no limit
 	bound     int32                // the maximum size of the queue, in bytes
 	high      int32                // the high-water mark in bytes; 0 means queueHigh
 	lastWrite uint32               // the tick of the last write
 	due       uint32               // the tick at which the timer fires
-	receiving uint32               // the tick until which a response of the old process may be in transit, or 0
-	held      bool                 // the response's first data is being delayed (.kf)
+	receiving uint32               // until this tick, a response from before an upgrade may be in transit; or 0
+	held      bool                 // the response's first data is being delayed, as the parameter .kf requests
 	expected  bool                 // the client was told to reconnect
 	lagged    bool                 // the client had not received everything at the last timeout
-	wasOver   bool                 // the producer saw Over, and no transport will call Drained for it
-	reading   session.ReadProgress // used only by an emulated WebSocket
+	wasOver   bool                 // the service saw Congested, and no transport will call Drained for it
+	reading   session.ReadProgress // detects a slow client's progress; only for an emulated WebSocket
 	listed    *list.Element        // the entry in Table.waiting, while there is no response
 	stop      func()               // stops the timer that runs while there is no response
 	counters  *session.Tally       // the counters in which queued bytes are accounted
@@ -55,7 +55,7 @@ func (o *output) put(p []byte) bool {
 	return o.enqueue(p)
 }
 
-// share is like put, where p is an encoding of the shared messages m.
+// share is like put, but can send p without a copy. p must be an encoding of the broadcast messages m.
 func (o *output) share(m *session.Shared, p []byte) bool {
 	if o.t != nil && !o.held {
 		m.Send(o.t, p)
@@ -96,7 +96,7 @@ func (o *output) highWater() int {
 	return queueHigh
 }
 
-// queued returns the bytes that wait for a response. They are valid until emptied is called.
+// queued returns the bytes that are waiting for the next response. They are valid until emptied is called.
 func (o *output) queued() []byte {
 	if o.queue == nil {
 		return nil
@@ -104,7 +104,8 @@ func (o *output) queued() []byte {
 	return o.queue.B
 }
 
-// emptied frees the queue. It reports whether a producer that saw Over must now be told that it may write again.
+// emptied frees the queue. It reports whether the caller must call Drained, because the service saw Congested and may
+// now write again.
 func (o *output) emptied() (drained bool) {
 	if o.queue != nil {
 		o.w.queued -= len(o.queue.B)
@@ -119,14 +120,15 @@ func (o *output) emptied() (drained bool) {
 	return drained && (o.t == nil || !o.t.Congested())
 }
 
-// maxScratch is the queue size above which the worker frees the scratch buffers into which the queue was copied.
+// maxScratch limits the memory that stays in scratch buffers. After a larger queue has been copied into them, they are
+// freed.
 const maxScratch = 256 << 10
 
 // dropScratch frees the scratch buffers. It must be posted, so that it runs when nothing uses them.
 func (w *Table) dropScratch() { w.Out, w.text = nil, nil }
 
-// attach makes t the current response. Its header block and sent bytes of its body have been written. The response ends
-// when its body reaches limit bytes, unless limit is 0.
+// attach makes t the transport of the current response. The header block has already been written, and sent is the
+// number of body bytes written. The response ends when its body reaches limit bytes, unless limit is 0.
 func (o *output) attach(t session.Transport, sent int, limit int64) {
 	o.t, o.sent, o.limit, o.lastWrite = t, int64(sent), bodyLimit(limit), o.w.Ticks()
 	o.previous = [2]session.Transport{o.unreceived()}
@@ -201,7 +203,8 @@ func (o *output) disarm() {
 // full reports whether the response body has reached its size limit.
 func (o *output) full() bool { return o.t != nil && o.limit > 0 && o.sent >= int64(o.limit) }
 
-// bodyLimit caps n at 2 GiB. A body may always end sooner than its client has asked.
+// bodyLimit caps the response size limit n at 2 GiB. That is safe, because a response may always end sooner than the
+// client has requested.
 func bodyLimit(n int64) int32 { return int32(min(n, math.MaxInt32)) }
 
 // Congested implements [session.Channel].

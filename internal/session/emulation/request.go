@@ -10,7 +10,7 @@ import (
 type Request struct {
 	Method   []byte // the emulated method, which may differ from the real one
 	IsHead   bool   // the real method is HEAD
-	Sequence []byte // X-Sequence-No
+	Sequence []byte // the value of the X-Sequence-No header
 	Params   *wse.Params
 }
 

@@ -50,7 +50,7 @@ func (w *Table) stray(id *wse.ID) {
 	}
 }
 
-// forget removes id from the strays.
+// forget removes the session id from [Strays], if it is recorded there.
 func (w *Table) forget(id *wse.ID) {
 	if s := w.strays; s.n.Load() > 0 {
 		if _, found := s.at.LoadAndDelete(*id); found {

@@ -15,14 +15,14 @@ import (
 type Table struct {
 	*session.Worker
 	Loops         int           // the number of event loops; 0 means 1
-	MaxWaiting    int           // the maximum number of sessions without a response
-	DetachTimeout time.Duration // how long a session may stay without a response
+	MaxWaiting    int           // the maximum number of sessions that wait for their client's next request
+	DetachTimeout time.Duration // how long a session waits for its client's next downstream request
 	BodyTimeout   time.Duration // how long an upload may be silent
 	Logger        *slog.Logger
 
 	sockets map[wse.ID]*WebSocket
 	streams map[sse.ID]*EventStream
-	expired map[wse.ID]bool // see expire
+	expired map[wse.ID]bool // ended sessions whose upstream requests are still accepted; see expire
 	strays  *Strays
 	queued  int // bytes in the queues of sessions without a response
 	waiting waitingList
@@ -51,8 +51,9 @@ func (w *Table) WebSocket(p *wse.Path, r *session.Route) *WebSocket {
 	return nil
 }
 
-// expire notes a session whose close has timed out, although its client may still be reading. KAAZING's libraries drop
-// what they have not read when an upstream request fails, so for a while those requests are accepted, and discarded.
+// expire records a session whose close has timed out, although its client may still be reading. For a while, its
+// upstream requests are accepted and discarded, because KAAZING's client libraries drop their unread messages when such
+// a request fails.
 func (w *Table) expire(id wse.ID) {
 	if len(w.expired) < w.MaxWaiting {
 		w.expired[id] = true

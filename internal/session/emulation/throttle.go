@@ -13,7 +13,8 @@ const (
 	// minUploadSlice is the smallest number of bytes decoded at a time, so that a large message is not decoded in tiny
 	// pieces when few rate limit tokens are left. Any empty messages in such a slice are charged afterwards.
 	minUploadSlice = 16
-	// throttlePoll bounds the wait of an upstream request, so that it notices a reset, or a reload that raises its limit.
+	// throttlePoll is the longest that a rate-limited upstream request waits between checks, so that it notices a
+	// connection reset, or a reload that raises its limit.
 	throttlePoll = time.Second
 )
 
@@ -80,8 +81,8 @@ func (u *Upload) unthrottle() {
 	}
 }
 
-// DelaysEnvelope reports whether an enveloped upstream request has to wait for the rate limit. An envelope is decoded
-// all at once, so any excess delays the next request.
+// DelaysEnvelope reports whether an upstream request that is wrapped in an envelope has to wait for the rate limit.
+// Such a request is decoded all at once, so exceeding the limit delays the next request instead.
 func (s *WebSocket) DelaysEnvelope() bool {
 	m := s.Meter()
 	if m == nil || s.w.allowance(m, 1) > 0 {

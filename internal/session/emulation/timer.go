@@ -45,7 +45,7 @@ func (s *WebSocket) Timeout() {
 		if s.clock != nil && len(s.queued()) == 0 && !s.Out.IsEmpty() {
 			s.w.expire(s.ID)
 		}
-		// Only the gateway's CLOSE is undelivered.
+		// If only the gateway's CLOSE is undelivered, nothing is lost by resetting the connection.
 		if t := s.unreceived(); t != nil && s.clock != nil && s.Out.IsEmpty() {
 			t.Abort()
 		}
@@ -61,8 +61,8 @@ func (s *WebSocket) Timeout() {
 	s.arm()
 }
 
-// SendHeartbeatEarlier moves the next heartbeat forward by pause, a time for which the process was suspended while the
-// client's timeout kept running.
+// SendHeartbeatEarlier makes the next heartbeat due earlier by pause, the time for which the process was suspended. The
+// client's timeout kept running during that time.
 func (s *WebSocket) SendHeartbeatEarlier(pause time.Duration) {
 	if s.State == session.StateOpen && s.clock == nil && !s.held && s.Connection() != nil {
 		s.lastWrite -= session.TicksOf(pause)

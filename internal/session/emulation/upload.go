@@ -17,13 +17,13 @@ type Upload struct {
 	body http1.Body
 	late int // bytes received since the session ended
 
-	enveloped bool // all of the body is decoded at once
-	discards  bool // see [Table.expire]
+	enveloped bool // the request is wrapped in an envelope, so its body is decoded all at once
+	discards  bool // the session has expired, so the body is discarded; see [Table.expire]
 	throttled bool // the HTTP server buffers bytes that exceed the route's rate limit
 }
 
-// maxLate is the most bytes that an upload may send after its session has ended. A valid body has only RECONNECT left
-// by then, which fits in any encoding.
+// maxLate is the most bytes that an upload may send after its session has ended. By then, a valid body has only its
+// final RECONNECT frame left, which fits in any encoding.
 const maxLate = 32
 
 // maxDiscarded is the most bytes that are accepted and discarded in an upload of an expired session.
@@ -166,8 +166,8 @@ func (u *Upload) decode(p []byte) error {
 	}
 }
 
-// recordActivity records that a message, or part of one, has arrived. That counts as activity, because the client's pong or
-// CLOSE may be queued behind the message.
+// recordActivity records that a message, or part of one, has arrived. It counts as a sign of life, because the client's
+// pong or CLOSE may be queued behind the message.
 func (u *Upload) recordActivity() {
 	u.s.set(modePinged, false)
 	if u.s.clock != nil {

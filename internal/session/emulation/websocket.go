@@ -9,16 +9,16 @@ import (
 	"github.com/kzfast/kzfast/wsproto/wse"
 )
 
-// A WebSocket is emulated over HTTP (protocol.md §6). It
-// belongs to the loop that its ID names, and to no connection:
+// A WebSocket is a WebSocket session that is emulated over HTTP requests (protocol.md §6). It belongs to the loop that
+// its ID selects, and is not tied to one connection:
 //
 //	create ──▶ WebSocket ◀─ upstream requests, one at a time  (Upload)
-//	           │    │
-//	           │    └──▶ the downstream response under way    (outlet, or Poll)
-//	           └──▶ Receiver
+//	            │    │
+//	            │    └──▶ the current downstream response      (output, or Poll)
+//	            └──▶ Receiver
 //
-// It handles the connection of a streaming downstream itself; a long-poll
-// stays with the HTTP server. Without a downstream it has a timer of its own.
+// It handles the connection of a streaming downstream itself, while a long-poll stays with the HTTP server. It uses the
+// downstream connection's timer, or its own when there is no downstream.
 type WebSocket struct {
 	core
 	poll *Poll   // the long-poll that is waiting for data, or nil
@@ -47,7 +47,7 @@ func (w *Table) NewWebSocket(r *session.Route, remote netip.AddrPort, enc wse.En
 	return s
 }
 
-// boundOf returns how many bytes may be queued for a client of r while it has no response.
+// boundOf returns how many bytes may be queued for a client of the route r while the client has no downstream response.
 func boundOf(r *session.Route) int32 {
 	if n := r.Options.HeldLimit; n > 0 {
 		return int32(min(n, 1<<30))
@@ -63,7 +63,7 @@ func (s *WebSocket) Open(req *session.Request, hasIdleTimeout bool) {
 	s.recv = s.Route().Open(s, req)
 }
 
-// Reassign moves the session to r, a route of the next generation.
+// Reassign moves the session to r, the route that a reload has given it.
 func (s *WebSocket) Reassign(r *session.Route, _ session.ClaimHolder) {
 	s.bound = boundOf(r)
 	s.reassign(&s.Entry)
@@ -150,7 +150,7 @@ func (s *WebSocket) SendShared(m *session.Shared) {
 // The keys under which a [session.Shared] caches its encodings.
 const (
 	framingEvents = iota
-	framingWSE    // the first of several, one for each wse.Encoding
+	framingWSE    // the first of a range of keys, one for each wse.Encoding
 )
 
 // asFrames returns the messages of m encoded as the frames of an emulated WebSocket.

@@ -18,7 +18,7 @@ type EmulatedSnapshot struct {
 	ID       wse.ID
 	Remote   netip.AddrPort
 	Encoding uint8
-	Up, Down int64         // the next sequence numbers
+	Up, Down int64         // the next sequence numbers of upstream and downstream requests
 	Period   time.Duration // the heartbeat interval
 	Pinged   time.Duration // the time since the ping timer last restarted
 	Partial  any           // an incomplete message for the client
@@ -38,7 +38,7 @@ type PollSnapshot struct {
 	CacheControl []byte
 }
 
-// A UploadSnapshot is the snapshot of an upstream request whose body has not arrived completely.
+// An UploadSnapshot is the snapshot of an upstream request whose body has not arrived completely.
 type UploadSnapshot struct {
 	Request session.RequestSnapshot
 	Decoder wse.KeptDecoder

@@ -26,28 +26,28 @@ import (
 type Conn struct {
 	session.Entry
 	*session.Dialing
-	to       session.DialInfo // how to dial each of its connections
+	to       session.DialInfo // how to dial the backend for each HTTP connection
 	recv     session.Receiver
 	cause    error
 	protocol string // the subprotocol offered to the backend
 
 	up                   *requester // sends the create request, then upstream requests; nil without a connection
-	down, next           *requester // the current downstream, and one that was requested before it ended
+	down, next           *requester // the current downstream request, and its successor if the two overlap
 	upTarget, downTarget string     // the request targets; "" until the backend has created the session
-	ups, downs           int64      // the numbers of requests so far, used as sequence numbers
-	reached              bool       // see WasReached
+	ups, downs           int64      // counts of upstream and downstream requests, used as sequence numbers
+	reached              bool       // the backend has accepted a connection
 	polls                bool       // a proxy buffers streaming responses, so the downstream long-polls
 
 	dec          wse.Decoder
 	lastReadTick uint32        // the tick of the latest bytes on the downstream
-	isHeld       bool          // the downstream is not read, so its silence means nothing
+	isHeld       bool          // reading is paused, so the backend's idle timeout does not apply
 	idle         time.Duration // the idle timeout that the backend has announced; 0 for none
 
 	message session.Assembler // an incomplete message for the backend
 	out     *buffers.Buffer   // frames for the next upstream request; nil for none
 	sending int               // the size of the upstream request in progress, in bytes
-	high    int               // see SetHighWater
-	full    bool              // the receiver must get a call of Drained
+	high    int               // the high-water mark of the send queue, in bytes
+	full    bool              // the send queue was congested, so the receiver is owed a call of Drained
 	posted  bool              // a call of flush has been posted
 
 	stopTimer func() // stops the close timeout; nil until the session is closing
@@ -141,8 +141,8 @@ func (e *Conn) Resume() {
 	}
 }
 
-// Kind implements [session.Dialed], as the following methods do. A connection to a backend follows its client through reloads,
-// upgrades and drains.
+// Kind and the following methods implement [session.Dialed]. Many are no-ops, because reloads, upgrades and drains act
+// on the client's session rather than on its backend connection.
 func (e *Conn) Kind() session.Kind                           { return session.KindEmulated }
 func (e *Conn) Connection() session.Transport                { return nil }
 func (e *Conn) Served() any                                  { return e.recv.Pair() }
@@ -165,7 +165,7 @@ func (e *Conn) Cause() error                                 { return e.cause }
 
 func (e *Conn) Rehome(recv session.Receiver, d *session.Dialing, to session.DialInfo) {
 	e.recv = recv
-	if d != nil && d.Emulated { // otherwise the old dial settings are still needed for further requests
+	if d != nil && d.Emulated { // otherwise keep the old settings, which further requests need
 		to.Addr = e.to.Addr
 		e.Dialing, e.to = d, to
 	}
@@ -276,7 +276,7 @@ func (e *Conn) finish(code wsproto.Code, cause error) {
 	e.recv.Closed(e, code, nil)
 }
 
-// closeConns ends each connection by calling how, and drops pending data.
+// closeConns closes each HTTP connection of the session with the function how, and drops pending data.
 func (e *Conn) closeConns(how func(session.Transport)) {
 	for _, q := range [...]*requester{e.up, e.down, e.next} {
 		if q != nil {

@@ -31,18 +31,18 @@ type EmulatedSnapshot struct {
 
 // A RequesterSnapshot is the snapshot of a [requester].
 type RequesterSnapshot struct {
-	Transport           int // the number of the saved connection, or unasked
+	Transport           int // the number of the saved connection, or notYetSent
 	Held                []byte
 	Begun, Heard, Lasts bool
 	Body                http1.KeptBody
 }
 
-// notYetSent is the Transport of a downstream that is still being dialed. Its request has not been sent, so the new
-// process sends it. Releases that do not know this value find no connection, and close the client with 1012.
+// notYetSent is the RequesterSnapshot.Transport of a downstream that is still being dialed. It tells the new process to
+// send the request. Older releases find no connection with this number, and close the client with 1012.
 const notYetSent = -1
 
-// Snapshot implements [session.Session]. It fails while two downstreams overlap, which happens for one round trip in a
-// session.
+// Snapshot implements [session.Session]. It fails while two downstream requests overlap, which lasts for only one round
+// trip.
 func (e *Conn) Snapshot(p session.Passage) (any, bool) {
 	if e.upTarget == "" || e.State == session.StateEnded || e.next != nil {
 		return nil, false
@@ -81,7 +81,7 @@ func (q *requester) keep(p session.Passage) (k RequesterSnapshot, ok bool) {
 // RestoreBackendConn recreates the session from its snapshot. It returns nil if one of its connections was not
 // transferred.
 func (k *EmulatedSnapshot) RestoreBackendConn(w *session.Worker, d *session.Dialing, to session.DialInfo, recv session.Receiver, p session.Passage) session.Dialed {
-	if d == nil || !d.Emulated { // the session will need new connections, and has no settings to dial them
+	if d == nil || !d.Emulated { // further requests could not be dialed without these settings
 		return nil
 	}
 	to.Addr = k.Addr
