@@ -149,7 +149,8 @@ func (g builder) routesOf(c *conf.Service) []*front.Route {
 	return nil
 }
 
-// mountOf returns [front.Route].Mount: the connect URIs, without the path of a at their ends.
+// mountOf returns the value of [front.Route].Mount for the accept a of an http.proxy: its connect URIs, separated by
+// spaces, with the accept's path cut off the end of each. It returns "" if a connect URI does not end in that path.
 func mountOf(c *conf.Service, a *conf.Accept) string {
 	if c.HTTPProxy == nil {
 		return ""

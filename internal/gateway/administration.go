@@ -21,7 +21,7 @@ import (
 	"github.com/kzfast/kzfast/internal/upstream"
 )
 
-// A Log is the process's log, as operators and binary upgrades use it.
+// A Log is the interface through which the admin API and binary upgrades access the process's log.
 type Log interface {
 	admin.Log
 	// Keep flushes the log, and returns a snapshot of the state that operators have set or can view. Resume restores
@@ -54,7 +54,7 @@ func (g *Gateway) views() admin.Options {
 }
 
 func newManagement(g *Gateway) *management.Server {
-	all := g.shared // The closure must not keep the first generation alive.
+	all := g.shared // Capture the shared state instead of g, so that g can be garbage collected after a reload.
 	return management.New(management.Options{
 		Config: g.cfg, Log: g.log, Tasks: g.lifetime, Upgraded: g.before != nil, Missing: g.opts.Missing,
 		Keys: func() *certs.Store { return all.running().stores.Keys },
@@ -107,7 +107,7 @@ func (g *Gateway) measure(e metrics.Emitter) {
 	e.Value(metrics.ShutdownRemaining, float64(left))
 }
 
-// self describes this member to operators.
+// self returns the status of this cluster member for the admin API.
 func (g *Gateway) self() api.Member {
 	m := api.Member{
 		ID: g.members.ID, Self: true, Linked: true, Version: g.opts.Version, Started: g.process.Began,

@@ -15,8 +15,8 @@ import (
 	"github.com/kzfast/kzfast/internal/session/loophttp"
 )
 
-// centerFolder is where configurations of KAAZING Gateway have the Command Center, below
-// the web root.
+// centerFolder is the folder below the web root from which KAAZING Gateway configurations serve the Command Center, the
+// admin web UI.
 const centerFolder = "commandcenter"
 
 // hasCenter reports whether the directory service c should serve the built-in Command Center, because it names
@@ -61,9 +61,9 @@ func (l *services) openCenters() {
 	}
 }
 
-// sameOrigin names the services that share a web origin with the Command Center at u, and whose scripts can therefore
-// act as a logged-in operator. level is a warning unless all of them only serve files, which are probably the
-// operator's own.
+// sameOrigin returns the services that share a web origin with the Command Center at u. Their scripts can act as a
+// logged-in operator. level is the log level for reporting them: Info if they only serve files, which are probably the
+// operator's own, and otherwise Warn.
 func sameOrigin(all []*service, u conf.URI) (names []string, level slog.Level) {
 	for _, s := range all {
 		if s.newHandler != nil && !s.isCenter && slices.ContainsFunc(s.conf.Accepts, func(a *conf.Accept) bool {

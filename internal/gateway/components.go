@@ -10,14 +10,14 @@ import (
 	"github.com/kzfast/kzfast/internal/snapshot/inherit"
 )
 
-// A component is a part of the process's state that an upgrade carries to the next process, besides connections. A reload
-// in place has no use for it, since it copies nothing: see [shared].
+// A component is a piece of process state, other than connections, that is saved and restored across a binary upgrade.
+// A reload within the process copies no state, and so does not use components; see [shared].
 type component struct {
 	stage    startStage
 	Snapshot func(*Gateway, *upgrade.Snapshot)
 	Restore  func(*Gateway, *upgrade.Snapshot)
-	// If late is set, the snapshot is taken after the loops have stopped. Otherwise they still run, and can be asked
-	// for their counters.
+	// If late is set, the component is saved after the event loops have stopped. Otherwise it is saved while they still
+	// run and can report their counters.
 	late bool
 }
 
@@ -25,9 +25,9 @@ type component struct {
 type startStage uint8
 
 const (
-	beforeBuild   startStage = iota // Only [shared] exists.
+	beforeBuild   startStage = iota // Only the process-wide state, [shared], exists so far.
 	beforeClients                   // The generation is built, but has neither joined its cluster nor served a client.
-	afterJoin                       // The cluster is joined, but has delivered no event. It is skipped without a cluster.
+	afterJoin                       // The member has joined its cluster, but has handled no event. A standalone gateway skips this stage.
 	afterClients                    // The clients of the old process have been restored.
 )
 
@@ -131,7 +131,7 @@ func components() []component {
 	}}
 }
 
-// saveComponents puts the components into s, either the late ones or the others.
+// saveComponents adds to the snapshot s the state of each component whose late field equals late.
 func (g *Gateway) saveComponents(s *upgrade.Snapshot, late bool) {
 	for _, c := range components() {
 		if c.late == late {
@@ -140,7 +140,8 @@ func (g *Gateway) saveComponents(s *upgrade.Snapshot, late bool) {
 	}
 }
 
-// restore restores the components of a stage, if the process has begun with an upgrade.
+// restore restores the components that belong to the given startup stage. It does nothing unless the process was
+// started by a binary upgrade.
 func (g *Gateway) restore(at startStage) {
 	if g.before == nil {
 		return
@@ -182,7 +183,8 @@ func snapshotAdvert(g *Gateway, s *upgrade.Snapshot) {
 	k.PreviousProbe, k.LatestProbe = g.members.Own.Probes.Snapshot()
 }
 
-// restoreAdvert also closes the routes of a member that an operator drains, so that no client is let in after the linger.
+// restoreAdvert restores the availability that this member advertises, after a binary upgrade. If an operator was
+// draining the member, it also resumes refusing clients and keeps closed ports closed.
 func restoreAdvert(g *Gateway, s *upgrade.Snapshot) {
 	k := &s.Steering
 	g.members.Own.Probes.Restore(k.PreviousProbe, k.LatestProbe)

@@ -38,7 +38,7 @@ func (c *condition) Alive(ctx context.Context) error {
 	}
 }
 
-// touchLoops waits until every loop has answered, or the gateway ends.
+// touchLoops waits until every event loop has responded, or the gateway stops.
 func (c *condition) touchLoops() error {
 	done := make(chan struct{}, len(c.sessions))
 	for i, w := range c.sessions {
@@ -70,8 +70,8 @@ func (c *condition) Serving() error {
 // HasBackends implements [admin.Condition].
 func (c *condition) HasBackends() error { return c.services.hasBackends() }
 
-// Ready implements [admin.Condition]. A member without a tunnel is ready: inner gateways may have to come through the
-// load balancer that asks.
+// Ready implements [admin.Condition]. A member is ready even if it lacks a reverse tunnel, because the gateways that
+// open tunnels may have to connect through the very load balancer that is polling.
 func (c *condition) Ready(poller netip.Addr) error {
 	state := c.own.Now()
 	if state == api.Starting {

@@ -21,7 +21,7 @@ import (
 	"github.com/kzfast/kzfast/internal/util/resolver"
 )
 
-// A doctor looks for faults: thoroughly when an operator asks, and once a second for alarms.
+// A doctor diagnoses faults. It runs thorough checks for 'kzfast doctor', and collects alarms once a second.
 type doctor struct {
 	explain  func(api.Inquiry) (*api.Explanation, error)
 	cfg      *conf.Config
@@ -35,7 +35,7 @@ type doctor struct {
 // must return when its context ends.
 type doctorCheck struct {
 	name   string // name is the check's name in the report.
-	okText string // okText is the text to report if nothing is found, or "" if that proves nothing.
+	okText string // okText is reported if the check finds no problem. It is "" if such a result is inconclusive.
 	run    func(context.Context) []api.Finding
 }
 
@@ -65,7 +65,7 @@ func (g *Gateway) doctor() *doctor {
 	backends := func(now time.Time) []api.Trouble { return g.services.blameFeedPaths(g.backends.Troubles(now)) }
 	d.troubles = []func(time.Time) []api.Trouble{backends, g.services.handoverLoops, g.members.Troubles, g.members.LeftOut, g.refusals.Troubles, g.logins.Troubles, g.stores.Troubles, g.process.Troubles}
 	d.troubles = append(d.troubles, g.network.Troubles, g.report.Troubles, g.relayed.Troubles, func(now time.Time) []api.Trouble { return accept.OverloadAlarms(g.listeners, now) })
-	d.troubles = append(d.troubles, members.Verdicts{Members: g.members}.Troubles) // Its member_unreached alarm replaces that of g.members.
+	d.troubles = append(d.troubles, members.Verdicts{Members: g.members}.Troubles) // Added after g.members.Troubles, so that its member_unreached alarm takes precedence.
 	d.troubles = append(d.troubles, func(time.Time) []api.Trouble { return missingAlarms(g.opts.Missing) })
 	return d
 }
@@ -141,7 +141,8 @@ func (d *doctor) checkNames(ctx context.Context) (list []api.Finding) {
 	return list
 }
 
-// checkNotes reports the notes on the configuration. They are not faults, which would change the exit status of 'kzfast doctor'.
+// checkNotes reports the advisory warnings about the configuration. They do not count as faults, so they do not change
+// the exit status of 'kzfast doctor'.
 func (d *doctor) checkNotes(context.Context) (list []api.Finding) {
 	for _, note := range check.Notes(d.cfg) {
 		text, remedy := note, ""

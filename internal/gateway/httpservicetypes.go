@@ -132,9 +132,9 @@ func (g builder) buildForwardAuth(s *service) error {
 	return nil
 }
 
-// watchAuthServer registers a doctor's check of b, the authentication server that the service user reaches through
-// proxy. The pool's health check accepts any response, so a second request, which does not affect routing, checks the
-// status.
+// watchAuthServer adds a 'kzfast doctor' check of the authentication server b. user is the service that relies on the
+// server, and proxy is the internal service that connects to it. The pool's health check accepts any response, so a
+// second request, which does not affect routing, checks the status.
 func (g builder) watchAuthServer(user, proxy *conf.Service, b *upstream.Backend) error {
 	u, probe := proxy.Connects[0], b.Probe
 	path, err := g.dial.Path(proxy, u)
@@ -241,15 +241,15 @@ func makeDirectory(g *Gateway, s *service) error {
 	return nil
 }
 
-// secrets returns the files that no directory of this generation serves.
+// secrets returns the set of files, such as private keys, that directory services must never serve.
 func (g builder) secrets() *directory.Secrets {
 	if g.services.secrets != nil {
 		return g.services.secrets
 	}
-	// The first generation is the current one, and so has no previous secrets.
+	// Pass on the running configuration's secrets. At startup, that is g itself, which has none yet.
 	secrets := directory.NewSecrets(check.SecretFilesOf(g.cfg), g.current.Load().services.secrets)
 	g.services.secrets = secrets
-	// Requests for files wait for the first scan.
+	// Scan the secret files now, because requests for files wait until the first scan has finished.
 	_ = g.require(missing.Resource{
 		Name: "the files with the gateway's secrets", Remedy: "make their file system respond; requests for files may wait meanwhile",
 		Open: func() error { secrets.Scan(); return nil },
@@ -257,7 +257,8 @@ func (g builder) secrets() *directory.Secrets {
 	return secrets
 }
 
-// directoryResource describes a directory that is served. It is opened for each request, so check only has to look at it.
+// directoryResource describes a served directory as a resource that the gateway needs. Requests open the directory
+// themselves, so check only has to verify that it is readable.
 func directoryResource(dir string, check func() error) missing.Resource {
 	return missing.Resource{Name: "the directory " + dir, Critical: true, Remedy: "make it a directory that the gateway can read", Open: check}
 }
@@ -265,8 +266,8 @@ func directoryResource(dir string, check func() error) missing.Resource {
 // fileCacheBytes is the size of the file cache in bytes, unless the memory limit requires a smaller one.
 const fileCacheBytes = 64 << 20
 
-// buildBridge makes the route of the bridge pages, `/?.kr=NAME` on every authority
-// (protocol.md §1.9), from a directory. 'kzfast init' makes one.
+// buildBridge returns the route that serves KAAZING's bridge pages at `/?.kr=NAME` on every host (protocol.md §1.9). It
+// returns nil unless kz:bridge.directory names the directory with the pages, which 'kzfast init' creates.
 func (g builder) buildBridge() (*front.Route, error) {
 	dir := g.cfg.Gateway.BridgeDirectory
 	if dir == "" {

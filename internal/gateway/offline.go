@@ -11,7 +11,7 @@ import (
 	"github.com/kzfast/kzfast/internal/upstream"
 )
 
-// explain says what g would do with a request now, and changes nothing.
+// explain describes how g would handle a request now, for 'kzfast explain'. It has no side effects.
 func (g *Gateway) explain(q api.Inquiry) (*api.Explanation, error) {
 	return explain.Request(explain.Gateway{
 		Config: g.cfg, Listeners: g.listeners, Refusals: g.refusals, Front: g.frontOptions(),

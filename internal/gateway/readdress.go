@@ -55,8 +55,8 @@ func (g hostNetwork) rejoin(changed bool) error {
 	return err
 }
 
-// reload starts a reload. If that would also pick up a changed configuration or executable, it is left to the operator,
-// whom an alarm notifies.
+// reload starts a reload after a change of the host's network. It refuses if the configuration or the executable has
+// changed too, because only the operator should apply those changes; an alarm then notifies the operator.
 func (g hostNetwork) reload() error {
 	switch {
 	case g.opts.Reloads == nil:

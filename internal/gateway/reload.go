@@ -17,8 +17,8 @@ import (
 	"github.com/kzfast/kzfast/internal/session"
 )
 
-// A Reload is a new generation that has been built beside the running one, and has changed nothing yet. Package run either
-// commits it, which package reload carries out, or discards it.
+// A Reload holds a gateway that was built from a new configuration alongside the running one, and is not active yet.
+// The caller must either commit or discard it.
 type Reload struct{ old, next *Gateway }
 
 // Prepare builds the generation of cfg, which writes to log and access. The caller must Commit or Discard it, and may
@@ -41,7 +41,7 @@ func (r *Reload) Discard() {
 	r.next.discard()
 }
 
-// Obstacle says which change needs a new process, or returns "".
+// Obstacle describes the configuration change that requires a new process. It returns "" if there is none.
 func (r *Reload) Obstacle() string {
 	old, next := r.old.cfg.Gateway, r.next.cfg.Gateway
 	old.Loops, next.Loops = r.old.loops(), r.next.loops() // Writing the default explicitly is not a change.
@@ -137,7 +137,8 @@ func (r reloadHooks) RestartTasks() {
 	r.startNext()
 }
 
-// stopOld ends the background work of the old generation. Its requests in flight need none of that.
+// stopOld stops the background tasks of the replaced configuration. Requests that are still in flight do not depend on
+// them.
 func (r *Reload) stopOld() {
 	for _, s := range r.old.services.list {
 		s.stop()
@@ -151,7 +152,7 @@ func (r *Reload) startNext() {
 	g := r.next
 	g.services.reconsiderAll()
 	if g.drain.IsDraining() {
-		g.tunnels.Drain(true) // This drains the tunnels to any new outer gateway.
+		g.tunnels.Drain(true) // Extend the drain to any reverse tunnels that the new configuration adds.
 	}
 	g.startServices()
 	g.startTasks()
@@ -175,7 +176,8 @@ func (g *Gateway) reportReload(r api.Reload) {
 // NotReloaded tells operators why a reload was refused.
 func (g *Gateway) NotReloaded(why string) { g.report.NotReloaded(why) }
 
-// buildMigration lists the services, whose routes exist by now, and prepares to take over the sessions of another generation.
+// buildMigration creates the catalog of services, and the migration that takes over the sessions of the previous
+// configuration. All routes must have been built.
 func (g builder) buildMigration() {
 	var list []*reload.Service
 	for _, s := range g.services.list {

@@ -41,7 +41,7 @@ type services struct {
 	relayed   *backendrelay.Services
 	acme      *acme.Manager      // acme is nil without automatic certificates.
 	files     *directory.Memory  // files is the file cache of all directory services, or nil if there is none.
-	secrets   *directory.Secrets // likewise
+	secrets   *directory.Secrets // secrets has the files that directory services must not serve, or is nil if there is no such service.
 
 	catalog     *reload.Catalog // catalog describes the services to reloads and upgrades.
 	accepts     *accept.Index
@@ -97,7 +97,7 @@ func (l *services) drainable() []backenddrain.Backend {
 	return list
 }
 
-// closeSessions closes all current sessions of s with 1001.
+// closeSessions closes all current sessions of s with the WebSocket close code 1001 (going away).
 func (l *services) closeSessions(s *service) {
 	session.CloseMatching(l.traffic.Sessions, wsproto.CodeGoingAway, func(w *session.Worker, c session.Session) bool {
 		a, open := w.About(c)
@@ -126,8 +126,8 @@ func (l *services) served() int {
 	return n
 }
 
-// closedTo lists the services that would refuse the web origin page for a client of r: the service of r first, and then
-// those linked to it through a balancer.
+// closedTo returns the services whose origin rules must change to admit the web origin page at r. The service of r
+// comes first, followed by each service that is linked to it through a balancer and refuses that origin too.
 func (l *services) closedTo(r *front.Route, page string) []*conf.Service {
 	own := l.traffic.ServiceOf[&r.Route]
 	list := []*conf.Service{own}
@@ -171,7 +171,7 @@ func (l *services) ConfigByPreviousName(name string) *conf.Service {
 type service struct {
 	conf       *conf.Service
 	ws         session.Service                                // ws is nil for balancers and HTTP services.
-	newHandler func(a *conf.Accept) (loophttp.Handler, error) // This returns the HTTP handler for one accept URI. It is nil if there is none.
+	newHandler func(a *conf.Accept) (loophttp.Handler, error) // newHandler returns the HTTP handler for one accept URI. It is nil unless the service serves HTTP.
 	protocols  []string                                       // protocols are the subprotocols that the service itself speaks.
 	pass       bool                                           // The service accepts any subprotocol that the client offers.
 	handshake  session.HandshakeFunc                          // handshake is nil unless a backend responds to the handshakes of clients.
@@ -189,10 +189,12 @@ type service struct {
 
 // A runner is a service with background work, such as health checks or a feed subscription.
 type runner interface {
-	// Activate replaces the same service of the previous generation. The loops are paused during the call.
+	// Activate makes this service take over from its counterpart in the previous configuration. The event loops are
+	// paused during the call.
 	Activate()
 	Start()
-	// Stop ends the background work, but leaves alone what the active service of another generation uses.
+	// Stop ends the background work. Resources that the service's active counterpart in another configuration uses stay
+	// open.
 	Stop()
 }
 
@@ -280,7 +282,7 @@ type presence struct {
 	binds, unbinds [numCauses]atomic.Uint64
 }
 
-// set notes that the service takes clients or not, for the given cause.
+// set records whether the service accepts clients, and counts a change under the given cause.
 func (p *presence) set(up bool, why cause) {
 	switch {
 	case p.up.Swap(up) == up:

@@ -142,7 +142,7 @@ func (s *service) measureHandovers(e metrics.Emitter) {
 	e.Histogram(metrics.UpstreamGap, counts, sum, name)
 }
 
-// loopAlarmTime is how long the alarm lasts after the last failover loop.
+// loopAlarmTime is how long an alarm stays raised after backends last handed a client back and forth.
 const loopAlarmTime = time.Minute
 
 // handoverLoops returns an alarm for each service whose backends keep handing clients over to one another.
@@ -161,7 +161,8 @@ func (l *services) handoverLoops(now time.Time) (list []api.Trouble) {
 	return list
 }
 
-// inheritFailures notes the failures that the process before an upgrade has counted at r, which may be nil.
+// inheritFailures records how many 502, 503 and 504 responses the route r had sent before a binary upgrade. r may be
+// nil.
 func (l *services) inheritFailures(r *session.Route, counts *session.Counts) {
 	if r == nil {
 		return

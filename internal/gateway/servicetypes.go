@@ -44,8 +44,8 @@ var makers = map[string]func(g *Gateway, s *service) error{
 	"management.snmp": makeSNMP,
 }
 
-// makeBalancer has nothing to build. The member a client is sent to decides on
-// its subprotocol, so the balancer agrees to any.
+// makeBalancer sets up a balancer service. It accepts any subprotocol, because the member that serves the client
+// chooses one.
 func makeBalancer(_ *Gateway, s *service) error {
 	s.pass = true
 	return nil
@@ -94,7 +94,8 @@ func upstreamOptions(s *service, g *Gateway) upstream.Options {
 	}
 }
 
-// limitReporter returns the function by which a pool tells r, which may be nil, at which limit a client has failed.
+// limitReporter returns the callback with which a backend pool records in r that a client has failed at the connection
+// limit (isMaximum) or at the rate limit. It returns nil if r is nil.
 func limitReporter(r *outcomes.Recorder) func(isMaximum bool) {
 	if r == nil {
 		return nil
@@ -108,12 +109,12 @@ func limitReporter(r *outcomes.Recorder) func(isMaximum bool) {
 	}
 }
 
-// requestEdit returns what a service changes in requests to its backends, or nil.
+// requestEdit returns the header changes that a service applies to requests to its backends, or nil if there are none.
 func requestEdit(o *conf.HeaderOptions) *headers.Edit {
 	return withChanges(&headers.Edit{User: o.User, Roles: o.Roles, ClientIP: o.ClientIP, Prefix: o.Prefix, KeepPrivate: o.KeepPrivate}, o.Request)
 }
 
-// requestRules returns what c does with the request headers that its backend may trust.
+// requestRules returns the rules by which the service c handles the request headers that its backend may trust.
 func requestRules(c *conf.Service) (r headers.Rules) {
 	switch p := cmp.Or(c.Site, c).HTTPProxy; {
 	case p != nil:
@@ -144,7 +145,7 @@ func reservedHeaders(c *conf.Service, r *headers.Rules) func(name []byte) bool {
 	}
 }
 
-// responseEdit returns what a service changes in responses to its clients, or nil.
+// responseEdit returns the header changes that a service applies to responses to its clients, or nil if there are none.
 func responseEdit(cfg *conf.Config, c *conf.Service) *headers.Edit {
 	if len(c.Accepts) == 0 { // This is the proxy to an authentication server, whose responses the gateway reads itself.
 		return nil
@@ -153,7 +154,7 @@ func responseEdit(cfg *conf.Config, c *conf.Service) *headers.Edit {
 	return accept.EditOf(regular)
 }
 
-// withChanges adds c to e, and returns nil if e then changes nothing.
+// withChanges adds the header changes c to e. It returns nil if the result changes no header.
 func withChanges(e *headers.Edit, c conf.HeaderChanges) *headers.Edit {
 	if fixed := accept.EditOf(c); fixed != nil {
 		e.Set, e.Remove = fixed.Set, fixed.Remove
@@ -164,7 +165,8 @@ func withChanges(e *headers.Edit, c conf.HeaderChanges) *headers.Edit {
 	return e
 }
 
-// tokenMarker returns the subprotocol behind which the clients of c may offer a login token, or "".
+// tokenMarker returns the WebSocket subprotocol name after which clients of c may list a login token, or "" if there is
+// none.
 func tokenMarker(c *conf.Service) string {
 	if !c.Protected {
 		return ""
@@ -255,8 +257,7 @@ func shareHTTPProxy(o *proxy.Options, site *service) {
 	}
 }
 
-// amqpProtocol is what AMQP clients in a browser ask for (protocol.md
-// §1.7).
+// amqpProtocol is the WebSocket subprotocol that AMQP clients in a browser request (protocol.md §1.7).
 const amqpProtocol = "amqp/0.9.1"
 
 func makeBroadcast(g *Gateway, s *service) error {
@@ -265,7 +266,7 @@ func makeBroadcast(g *Gateway, s *service) error {
 		State:     registry.LookupFunc(g.scope, s.serviceState, func() *broadcast.State { return broadcast.NewState(g.loops()) }),
 		Workers:   func() []*session.Worker { return g.traffic.Sessions },
 		Interface: c.ConnectOptions.UDPInterface,
-		// A delay of 0 is the next turn of the clock.
+		// A configured delay of 0 means the shortest possible delay.
 		ReconnectDelay: max(c.Broadcast.ReconnectDelay, time.Millisecond),
 		Resume:         broadcast.Resume{Bytes: int(c.Broadcast.Resume), Skew: c.Broadcast.ResumeSkew},
 		Bounds:         broadcast.Bounds{End: c.Broadcast.MessageEnd, Length: c.Broadcast.MessageLength},
@@ -343,7 +344,8 @@ func (g builder) buildService(s *service) error {
 	}
 }
 
-// enableRelay lets a service connect to its backends through other members, and for them, if it has kz:connect.relay.
+// enableRelay sets up kz:connect.relay for s, if it has that option. The service can then reach its backends through
+// other members, and relay their connections in turn.
 func (g builder) enableRelay(s *service) error {
 	if !s.conf.RelaysBackends() || g.cfg.Cluster == nil || len(g.cfg.Cluster.Keys) == 0 {
 		return nil
@@ -355,14 +357,15 @@ func (g builder) enableRelay(s *service) error {
 	})
 }
 
-// A routeKey finds the state of a route in the registry. Several services may have one accept URI, at different binds.
+// A routeKey is the registry key of a route's state. The accept URI alone is not unique, because several services may
+// use it with different bind addresses.
 type routeKey struct {
 	accept string
 	nth    int
 }
 
-// routeState returns the reload-surviving state for a new route. The state belongs to the accept URI, as clients do,
-// even if a reload gives the URI to another service.
+// routeState returns the state of a route that survives reloads. It is keyed by the accept URI, so it stays with the
+// URI and its clients even if a reload assigns the URI to another service.
 func (g builder) routeState(uri string) *session.RouteState {
 	key := routeKey{uri, g.services.accepted[uri]}
 	g.services.accepted[key.accept]++

@@ -18,7 +18,8 @@ import (
 	"github.com/kzfast/kzfast/internal/util/resolver"
 )
 
-// Launch builds and starts the gateway of cfg. With a snapshot in [Options.Snapshot], that restores the old process's clients.
+// Launch builds and starts a gateway from cfg. If [Options.Snapshot] is set, it also restores the old process's
+// clients.
 func Launch(ctx context.Context, cfg *conf.Config, o Options) (*Gateway, error) {
 	g, err := New(cfg, o)
 	if err != nil {
@@ -67,7 +68,7 @@ func (g *Gateway) Start(ctx context.Context) (err error) {
 	return nil
 }
 
-// startServices has the services connect to their backends, and tells the other members of them.
+// startServices starts the services, which connect to their backends, and advertises them to the other members.
 func (g *Gateway) startServices() {
 	for _, s := range g.services.list {
 		s.updatePresence(byProcess)
@@ -186,13 +187,13 @@ func endBy(err error) session.End {
 	return session.ByFault
 }
 
-// maxListings limits how often the start prints the balancer map, which it does once for each balancer.
+// maxListings limits how many times the balancer map is logged at startup, which otherwise happens once per balancer.
 const maxListings = 16
 
 func (g *Gateway) joinCluster(ctx context.Context) error {
 	var restore func()
 	if g.before != nil {
-		g.management.Changes.Lock() // disown unlocks it, after all operator commands have been restored.
+		g.management.Changes.Lock() // finishUpgrade unlocks it, once the state that operators have set is restored.
 		g.restore(beforeClients)
 		restore = func() { g.restore(afterJoin) }
 	}
@@ -230,7 +231,7 @@ func (g *Gateway) listen() error {
 		g.relays.ReadOffers(joined)
 	}
 	g.restoreConnections()
-	if joined := g.members.Joined; joined != nil { // Any earlier, a resuming client would be told that its session is lost.
+	if joined := g.members.Joined; joined != nil { // Serve relays only after the restore, or a resuming client would be told that its session is lost.
 		joined.HandleRelays(g.listeners.RelayHandler(joined.RelayServerTLS()))
 		g.relays.Serve(joined, g.listeners.Engine)
 	}

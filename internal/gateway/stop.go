@@ -8,7 +8,7 @@ import (
 	"github.com/kzfast/kzfast/internal/util/tasks"
 )
 
-// stopTimeout bounds the stop of a gateway after its drain.
+// stopTimeout is the time limit for stopping a gateway once it has been drained.
 const stopTimeout = 5 * time.Second
 
 // Shutdown drains g, and then stops it. Canceling the context drain cuts the drain short, and ctx bounds only the stop.

@@ -22,7 +22,7 @@ import (
 	"github.com/kzfast/kzfast/internal/util/resolver"
 )
 
-// This file connects a generation to the packages dryrun and upgrade.
+// This file implements the gateway's part in binary upgrades and their dry runs, using the packages upgrade and dryrun.
 
 func (g *Gateway) forDryRun() *dryrun.Generation {
 	return &dryrun.Generation{
@@ -57,7 +57,7 @@ func PlanUpgrade(cfg *conf.Config, version string) (*dryrun.Plan, error) {
 	return o, nil
 }
 
-// CheckUpgrade returns why the process could not be replaced safely by the program of next.
+// CheckUpgrade returns an error if the process cannot safely be replaced by the new binary that next describes.
 func (g *Gateway) CheckUpgrade(next *dryrun.Plan) error {
 	running := g.forDryRun()
 	return cmp.Or(running.CheckCertificates(next), upgrade.CheckResources(g.listeners.Engine, next), running.CheckAddresses(next))
@@ -79,7 +79,8 @@ func (g *Gateway) Upgrade(ctx context.Context, number int64, next *dryrun.Plan, 
 	return upgrade.Run(ctx, g.forUpgrade(), o, header, exec)
 }
 
-// restoreConnections takes over the connections of the old process, if this one has begun with an upgrade.
+// restoreConnections takes over the connections of the old process. It does nothing unless this process was started by
+// a binary upgrade.
 func (g *Gateway) restoreConnections() {
 	if g.before == nil {
 		return
@@ -113,7 +114,8 @@ func (g *Gateway) finishUpgrade() {
 	awaitPrivilege(g)
 }
 
-// awaitPrivilege raises an alarm for as long as g, or a later generation, has a port that its program could not open.
+// awaitPrivilege raises an alarm while the gateway listens on an inherited port below 1024 that its binary lacks the
+// privilege to open, because the next restart would fail.
 func awaitPrivilege(g *Gateway) {
 	program, _ := process.Program() // Without a path, the program counts as having no capability.
 	current := &g.current

@@ -61,7 +61,7 @@ func (b *BackEnd) target() api.Target {
 	}
 	for _, a := range b.addresses() {
 		f, recent := a.Summary(), a.LastMinute()
-		if b.service.isView() { // The rows of the http.proxy count all traffic.
+		if b.service.isView() { // The parent http.proxy reports all traffic, so show only the connection count here.
 			f, recent = outage.Summary{Connections: int64(a.ViewLeases())}, upstream.Traffic{}
 		}
 		row := api.Address{URI: b.AddressURI(a.Addr), State: a.state, Reason: a.reason, Sessions: int(f.Connections), Sent: f.Connects[outage.OK], LastMinute: trafficOf(recent)}

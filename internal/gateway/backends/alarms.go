@@ -44,7 +44,7 @@ func (w *Monitor) Troubles(now time.Time) (list []api.Trouble) {
 			if unhealthy := of[f.condition]; len(unhealthy) > 0 {
 				t := s.trouble(unhealthy, f.verb)
 				t.Name, t.Lasts = f.name, report.MishapTime
-				if unhealthy[0].isLocal() { // A local address is a different server on each member.
+				if unhealthy[0].isLocal() { // A localhost address means a different server on each cluster member.
 					t.About += " of " + w.Member
 				}
 				list = append(list, t)
@@ -151,7 +151,7 @@ func (s *Service) outageEffect() (api.Severity, string) {
 	return api.Critical, "its clients are rejected"
 }
 
-// lastResort returns what happens to a new client while all backends are down.
+// lastResort returns how a new client of s is handled while all of its backends are down.
 func (s *Service) lastResort() (best upstream.ClientOutcome) {
 	if p := s.Config.Proxy; s.Config.Upstream().RefuseUnhealthy || s.Withdrawn.Load() || p != nil && p.HandsOver() {
 		return upstream.Rejected

@@ -21,7 +21,7 @@ type Monitor struct {
 	Config  *conf.Config
 	Member  string
 	all     []*Service
-	reached atomic.Pointer[func(*conf.Service, conf.URI) bool] // reached reports whether a backend has a reverse tunnel; see Through.
+	reached atomic.Pointer[func(*conf.Service, conf.URI) bool] // reached reports whether a backend has a reverse tunnel; see SetTunnelCheck.
 
 	indexed  sync.Once
 	connects map[connectKey]conf.Pos // connects has the position of each <connect>; see connectAt.
@@ -94,8 +94,8 @@ func (b *BackEnd) lacksTunnel() bool {
 	return b.reversed && reached != nil && !(*reached)(b.service.Config, b.uri)
 }
 
-// excuseTime is how long failures of a backend are still ignored after it lacked a tunnel. It covers the clients that
-// waited for the tunnel, and at least one more evaluation.
+// excuseTime is how long a backend's failures are still ignored after its reverse tunnel was last missing. It is long
+// enough for the clients that waited for the tunnel to fail, and for one more health evaluation.
 const excuseTime = 2500 * time.Millisecond
 
 // UpdateHealth updates the health of b.

@@ -10,8 +10,9 @@ import (
 	"github.com/kzfast/kzfast/internal/gateway/operators/report"
 )
 
-// drainedOut returns an alarm if s has a drained backend, and no other that takes clients. The drain command checks for
-// another backend only once, and that backend may later fail, or leave the configuration or the DNS.
+// drainedOut returns an alarm if s has a drained backend, and no other backend accepts clients. The drain command
+// checks for an alternative only once, and the alternative may later fail, or be removed from the configuration or the
+// DNS.
 func (s *Service) drainedOut(member string) (t api.Trouble, ok bool) {
 	drained := s.drainedURIs()
 	if len(drained) == 0 || slices.ContainsFunc(s.servers(), server.takesClients) {
@@ -32,7 +33,7 @@ func (s *Service) drainedOut(member string) (t api.Trouble, ok bool) {
 	return t, true
 }
 
-// drainedURIs lists the drained backends and addresses of s, as 'kzfast undrain --backend' takes them.
+// drainedURIs lists the drained backends and addresses of s, in the form that 'kzfast undrain --backend' accepts.
 func (s *Service) drainedURIs() (list []string) {
 	for _, b := range s.List {
 		if b.Drained() {

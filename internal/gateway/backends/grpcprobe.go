@@ -22,7 +22,8 @@ const (
 	grpcCheckPath = "/grpc.health.v1.Health/Check"
 	// grpcPrefixLen is the size of a gRPC message's prefix: a compression flag and the length.
 	grpcPrefixLen = 5
-	// maxHealthResponse limits the bytes read of a health response. A normal message has two.
+	// maxHealthResponse limits how much of a gRPC health check response is read. A normal message is only two bytes
+	// long.
 	maxHealthResponse = 4 << 10
 	// serving is the one healthy value of HealthCheckResponse.status.
 	serving = 1
@@ -57,7 +58,8 @@ func checkGRPC(ctx context.Context, conn net.Conn, c *conf.Service, u conf.URI) 
 	return expectServing(response)
 }
 
-// http2Over returns a transport for one request on conn, which already has its TLS if it needs any.
+// http2Over returns an HTTP/2 transport that sends one request over conn. If the backend uses TLS, conn must already be
+// a TLS connection.
 func http2Over(conn net.Conn) *http.Transport {
 	conns := make(chan net.Conn, 1)
 	conns <- conn
@@ -73,7 +75,8 @@ func http2Over(conn net.Conn) *http.Transport {
 	return t
 }
 
-// healthRequest returns a HealthCheckRequest, whose field 1 names the service, with its prefix.
+// healthRequest returns an encoded grpc.health.v1 HealthCheckRequest for the named service, including the gRPC length
+// prefix.
 func healthRequest(service string) []byte {
 	var message []byte
 	if service != "" {

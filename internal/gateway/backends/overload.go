@@ -14,13 +14,14 @@ import (
 )
 
 const (
-	// overloadedAfter is how long a backend must be overloaded for an alarm. A burst is over by then.
+	// overloadedAfter is how long a backend must be overloaded before an alarm is raised, so that short bursts raise
+	// none.
 	overloadedAfter = 2 * time.Second
 	// overloadedFor is how long the alarm lasts after the overload has ended.
 	overloadedFor = 10 * time.Second
 )
 
-// A bottleneck is a part of a backend for which clients can be waiting.
+// A bottleneck describes a stage of connecting to a backend at which clients can queue up, with the text of its alarm.
 type bottleneck struct {
 	period       func(*upstream.Endpoint) pacing.Period
 	text, remedy string

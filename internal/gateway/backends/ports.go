@@ -17,8 +17,8 @@ import (
 const (
 	// scarcePercent is the percentage of a destination's ephemeral ports in use at which the alarm is raised.
 	scarcePercent = 80
-	// exhaustedTime is how long the alarm lasts after a connect has found no port. Closed connections and other
-	// programs hold ports too, and only that failure shows them.
+	// exhaustedTime is how long the alarm lasts after a connect has failed for lack of an ephemeral port. Only such a
+	// failure reveals the ports that closed connections and other programs hold.
 	exhaustedTime = time.Minute
 )
 
@@ -45,7 +45,8 @@ func (s *Service) portPools(to netip.AddrPort) (pools []portPool) {
 	return pools
 }
 
-// portsInUse estimates the ports that are taken in each pool. A service spreads its connections evenly.
+// portsInUse estimates the number of ephemeral ports in use for each pair of source and destination. It assumes that a
+// service spreads its connections evenly over its source addresses.
 func (w *Monitor) portsInUse() map[portPool]float64 {
 	used := make(map[portPool]float64)
 	var slicer tasks.Slicer

@@ -10,10 +10,11 @@ import (
 	"github.com/kzfast/kzfast/internal/util/unixsock"
 )
 
-// isView reports whether s only shows the backends of another service: the http.proxy whose WebSockets it carries.
+// isView reports whether s is the WebSocket service of an http.proxy. Such a service has no backends of its own, and
+// only displays those of the http.proxy.
 func (s *Service) isView() bool { return s.Config.Site != nil }
 
-// stats returns the statistics of b as its service shows them.
+// stats returns the statistics of b. For the WebSocket service of an http.proxy, they cover only that service's share.
 func (b *BackEnd) stats() outage.Summary {
 	if b.service.isView() {
 		return b.ViewSummary()
@@ -21,7 +22,7 @@ func (b *BackEnd) stats() outage.Summary {
 	return b.TotalSummary()
 }
 
-// ListedAs returns the URI by which operators know b.
+// ListedAs returns the URI under which the admin API lists b.
 func (b *BackEnd) ListedAs() string { return b.stats().URI }
 
 // isDirect reports whether the endpoints of b are network addresses, rather than stand-ins for a pipe or a tunnel.
@@ -57,7 +58,7 @@ type server struct {
 	drained, untested, inRotation bool
 }
 
-// whole describes b as one server.
+// whole returns the state of b as a single server, without distinguishing its addresses.
 func (b *BackEnd) whole() server {
 	current, _ := b.Addresses()
 	takesClients := len(current) == 0 || slices.ContainsFunc(current, func(e *upstream.Endpoint) bool { return !e.Drained() })
@@ -67,7 +68,7 @@ func (b *BackEnd) whole() server {
 	}
 }
 
-// replica describes one address of b.
+// replica returns the state of the server at e, one of the addresses of b.
 func (b *BackEnd) replica(e *upstream.Endpoint) server {
 	return server{
 		BackEnd: b, name: b.AddressURI(e.Addr) + " of " + b.carrier.Host, health: e.Health(), counted: e.Summary(),

@@ -8,17 +8,19 @@ import (
 	"github.com/kzfast/kzfast/conf"
 )
 
-// minEntries is the least number of entries that are read for each route, however many routes there are.
+// minEntries is the minimum number of directory entries that the search for dotfiles may read for each route.
 const minEntries = 16
 
 var (
-	// likelySecrets are looked up by name, so they are found in a directory of any size, and named before other dotfiles.
+	// likelySecrets lists the dotfiles that most often hold secrets. They are looked up by name, so they are found in a
+	// directory of any size, and are reported before other dotfiles.
 	likelySecrets = []string{"/.env", "/.git/config", "/.git/HEAD", "/.htpasswd"}
-	// harmless names are meant to be public, or only mark a folder.
+	// harmless lists the dotfiles that are meant to be public, or that are only placeholders in a folder.
 	harmless = []string{".well-known", ".gitkeep", ".keep", ".nojekyll"}
 )
 
-// findDotfiles returns a note for each directory service that serves a dotfile although kz:dotfiles is not written.
+// findDotfiles returns a warning for each directory service that serves a dotfile without setting kz:dotfiles
+// explicitly.
 func findDotfiles(cfg *conf.Config, table *routeTable) (notes []string) {
 	routes := slices.DeleteFunc(slices.Clone(table.all), func(r *route) bool {
 		return r.service.Directory == nil || !r.service.Directory.ServesDotfilesByDefault() || !r.isReachable()

@@ -10,11 +10,12 @@ import (
 	"github.com/kzfast/kzfast/conf"
 )
 
-// maxEntries bounds the directory entries that are read for each kind of note, in all directories together.
+// maxEntries limits the total number of directory entries that each kind of check reads.
 const maxEntries = 20_000
 
-// findFile returns the name of a file in or below the folder start that d serves and that fits. Names begin with a slash, and
-// are relative to the directory of d. It reads at most limit entries, the shallowest first, and descends into no symbolic link.
+// findFile searches the folder start for a file that d serves and for which fits returns true. Names begin with a
+// slash, and are relative to the directory of d. The search is breadth-first, reads at most limit entries, and does not
+// descend into symbolic links.
 func findFile(d *conf.DirectoryProperties, start string, limit int, fits func(name string) bool) (name string, ok bool) {
 	for queue := []string{start}; len(queue) > 0 && limit > 0; queue = queue[1:] {
 		entries := readEntries(filepath.Join(d.Directory, queue[0]), limit)
@@ -47,7 +48,8 @@ func readEntries(folder string, limit int) []fs.DirEntry {
 	return entries
 }
 
-// isServedFile reports whether name is a regular file, and leaves the directory only if d follows symbolic links.
+// isServedFile reports whether d would serve name: it must be a regular file, and lie inside the directory unless d
+// follows symbolic links.
 func isServedFile(d *conf.DirectoryProperties, name string) bool {
 	path := filepath.Join(d.Directory, name)
 	if info, err := os.Stat(path); err != nil || !info.Mode().IsRegular() {
@@ -57,7 +59,7 @@ func isServedFile(d *conf.DirectoryProperties, name string) bool {
 	return d.FollowLinks || err == nil && filepath.IsLocal(inside)
 }
 
-// isHidden reports whether kz:dotfiles applies to a name.
+// isHidden reports whether name counts as a dotfile for the option kz:dotfiles.
 func isHidden(name string) bool {
 	if strings.HasPrefix(name, "/.well-known/") {
 		name = name[len("/.well-known"):]

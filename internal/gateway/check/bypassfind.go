@@ -22,10 +22,10 @@ import (
 // accept with different rules, or one that leads below the protected path, is taken to be deliberate.
 
 const (
-	// maxNotes bounds the notes of each kind, since one mistake may affect thousands of routes.
+	// maxNotes limits the number of warnings of each kind, since one mistake may affect thousands of routes.
 	maxNotes = 20
-	// maxComparisons bounds the time of the search. It grows with the number of routes, unless thousands of accepts
-	// lead above thousands of different protected paths.
+	// maxComparisons limits the running time of the search for bypasses. Comparisons normally grow only linearly with
+	// the number of routes, so the limit matters only if thousands of accepts each expose thousands of protected paths.
 	maxComparisons = 500_000
 )
 
@@ -50,8 +50,9 @@ type search struct {
 	notes       []string
 }
 
-// A location is the key of a target. An accept that leads to exactly a protected path must also send the same host, or
-// else the two are virtual hosts of one backend. So each target has two locations, one with and one without that host.
+// A location is the index key of a destination that accepts lead to, such as a path at a backend. Two accepts with the
+// same backend path but different Host headers reach different virtual hosts, so each destination has two keys: one
+// with the host, for exact matches, and one without.
 type location struct {
 	kind       kind
 	name, path string // path has no trailing slash.
@@ -64,13 +65,13 @@ func (t target) locations() (exact, anyHost location) {
 	return location{t.kind, t.name, anyHost.path, true, t.host}, anyHost
 }
 
-// An entrance is a route with one of its targets.
+// An entrance pairs a route with one destination that it leads to, such as a path at a backend.
 type entrance struct {
 	*route
 	target target
 }
 
-// An area is a protected location.
+// An area is a destination, such as a path at a backend, that the access rules of at least one accept protect.
 type area struct {
 	areaKey
 	protections []protection // protections all have different rules, and the strongest comes first.
@@ -81,7 +82,8 @@ type areaKey struct {
 	webSocket bool
 }
 
-// A finding is reported once, however many accepts and backends its service has.
+// A finding is the key by which warnings are deduplicated, so that a bypass is reported only once for each service and
+// path.
 type finding struct {
 	service *conf.Service
 	kind    kind
@@ -160,10 +162,10 @@ func (s *search) run() []string {
 	return s.notes
 }
 
-// anyHosts are the hosts of the accepts that pass on whatever host a client names.
+// anyHosts lists the wildcard addresses. An accept with such a host forwards whatever Host header the client sends.
 var anyHosts = []string{"0.0.0.0", "::"}
 
-// approaches yields the locations of the entrances that lead into a.
+// approaches yields the index keys of the routes through which a request could reach the protected area a.
 func (a *area) approaches(yield func(location) bool) {
 	if a.exact {
 		from := a.location
@@ -212,7 +214,8 @@ func (s *search) compare(e entrance, a *area) {
 	}
 }
 
-// fileBelow extends rest to a file that r serves, since the URL of a folder may get 404. It returns rest if it finds none.
+// fileBelow returns the path of a file that r serves in the folder rest, or rest itself if there is none. A file makes
+// a better example URL, since a request for a folder may get 404.
 func (s *search) fileBelow(r *route, rest string) string {
 	name, ok := findFile(r.service.Directory, trimSlash(rest), maxEntries/maxNotes, func(name string) bool {
 		return (r.service.Directory.ServeDotfiles || !isHidden(name)) && s.table.takes(r, name, false)
@@ -247,7 +250,7 @@ func remedy(a *area) string {
 	return "give that URL an accept with the same rules, or refuse it with an http.response of status 403"
 }
 
-// truncate cuts notes to [maxNotes], and says so.
+// truncate shortens notes to [maxNotes] entries, and adds a note that says that more were found.
 func truncate(cfg *conf.Config, notes []string) []string {
 	return append(notes[:maxNotes], cfg.File+": further notes of this kind are not shown; correct the ones above first")
 }

@@ -18,11 +18,11 @@ type route struct {
 
 func (r *route) isWebSocket() bool { return strings.HasPrefix(r.accept.URI.Scheme, "ws") }
 
-// isReachable reports whether clients can request the URL of r here, and whether any of them is admitted. The accepts
-// of pipes and tunnels have names that only other services use.
+// isReachable reports whether external clients can request the URL of r, and its rules admit at least some of them.
+// Accepts on pipes and reverse tunnels are reachable only by other services.
 func (r *route) isReachable() bool { return r.accept.Bind.Pipe == "" && !r.rules.admitsNobody() }
 
-// path returns the request path for rest, which is empty or begins with a slash.
+// path returns the accept path of r followed by rest, which must be empty or begin with a slash.
 func (r *route) path(rest string) string {
 	if rest == "" {
 		return r.accept.URI.Path
@@ -85,7 +85,7 @@ func (t *routeTable) longest(authority, path string, webSocket bool) []*route {
 	return nil
 }
 
-// takes reports whether a request for rest below r is certain to reach the service of r.
+// takes reports whether a request for the path rest below r is certain to be routed to the service of r.
 func (t *routeTable) takes(r *route, rest string, webSocket bool) bool {
 	found := t.longest(r.accept.URI.Authority(), r.path(rest), webSocket)
 	return slices.Contains(found, r) && !slices.ContainsFunc(found, func(other *route) bool { return other.service != r.service })

@@ -14,7 +14,7 @@ type requirement struct {
 	value string
 }
 
-// These are the names of requirements.
+// These constants describe the kinds of access requirement in warnings.
 const (
 	login        = "the login"
 	role         = "the required role"
@@ -22,13 +22,14 @@ const (
 	networkRules = "the network rules"
 )
 
-// refusal is the requirement that no client meets.
+// refusal is the access requirement that no client can meet. It represents an accept that rejects every request.
 var refusal = requirement{name: "the refusal"}
 
 // rules say who may use an accept.
 type rules struct {
 	required []requirement
-	// deniesSome is set by a deny list. That is no requirement, because the accept stays public.
+	// deniesSome is set if the accept has a deny list. A deny list does not count as a requirement, because the accept
+	// is still public.
 	deniesSome bool
 }
 
@@ -70,7 +71,7 @@ func (r rules) with(q requirement) rules {
 
 func (r rules) admitsNobody() bool { return slices.Contains(r.required, refusal) }
 
-// strength returns a rank for the rules. They can lack a rule only of other rules with a greater strength.
+// strength ranks the rules by strictness. [rules.lacks] can find a missing rule only in rules of a higher rank.
 func (r rules) strength() int {
 	if r.deniesSome {
 		return 2*len(r.required) + 1

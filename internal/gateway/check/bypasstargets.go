@@ -18,7 +18,7 @@ const (
 	balanced             // The target is a service behind a balancer.
 )
 
-// A target is where an accept leads.
+// A target is a destination of an accept's requests: a path at a backend, a directory, or a balanced service.
 type target struct {
 	kind kind
 	name string // name is the address of a backend, or the name of a balanced service.
@@ -44,7 +44,7 @@ func targetsOf(cfg *conf.Config, r *route) (list []target) {
 		list = append(list, target{kind: files, path: trimSlash(filepath.ToSlash(realPath(s.Directory.Directory))) + "/", subpaths: true})
 	}
 	for _, u := range s.Connects {
-		// A query may select anything at the backend.
+		// Skip a connect URI with a query, because the query may select any resource at the backend.
 		if (s.HTTPProxy != nil || s.Proxy != nil && r.isWebSocket()) && !u.Raw() && u.Query == "" {
 			list = append(list, backendTarget(r, u))
 		}
@@ -90,8 +90,8 @@ type protection struct {
 	webSocket bool // The route takes only WebSockets.
 }
 
-// protectionsOf returns what r protects. An http.response that refuses its requests protects the paths at which they
-// would otherwise arrive.
+// protectionsOf returns the destinations that the access rules of r protect. If r is an http.response that rejects its
+// requests, these are the destinations that the requests would reach without r.
 func protectionsOf(cfg *conf.Config, table *routeTable, r *route) (list []protection) {
 	if !refusesRequests(r.service) {
 		if r.rules.strength() > 0 {

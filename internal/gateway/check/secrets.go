@@ -20,7 +20,7 @@ type SecretFiles struct {
 	acmeFolders []string
 }
 
-// SecretFilesOf returns the list of cfg. It reads nothing.
+// SecretFilesOf returns the secret files that cfg names. It does not access the disk.
 func SecretFilesOf(cfg *conf.Config) *SecretFiles {
 	l := &SecretFiles{named: make(map[string]conf.SecretFile)}
 	for _, f := range cfg.SecretFiles() {
@@ -28,7 +28,7 @@ func SecretFilesOf(cfg *conf.Config) *SecretFiles {
 			l.named[f.Path] = f
 		}
 	}
-	if cfg.ACME != nil { // The storage itself may be a folder with other files, such as that of the configuration.
+	if cfg.ACME != nil { // Take only these subfolders, since the storage folder may also hold other files.
 		l.acmeFolders = []string{filepath.Join(cfg.ACME.Storage, "certificates"), filepath.Join(cfg.ACME.Storage, "acme")}
 	}
 	return l
@@ -41,7 +41,7 @@ func (l *SecretFiles) Candidates() []string {
 		paths = append(paths, path)
 	}
 	for _, folder := range l.acmeFolders {
-		// What cannot be listed has no keys that the gateway has stored.
+		// Ignore errors: a folder that cannot be listed holds none of the gateway's keys.
 		_ = fs.WalkDir(os.DirFS(folder), ".", func(name string, e fs.DirEntry, err error) error {
 			if err == nil && !e.IsDir() {
 				paths = append(paths, filepath.Join(folder, name))
@@ -53,8 +53,8 @@ func (l *SecretFiles) Candidates() []string {
 	return slices.Compact(paths)
 }
 
-// IsSecret reports whether a candidate is secret. The answer holds until the file changes. If that depends on content that
-// cannot be read, it returns true and the error.
+// IsSecret reports whether path, one of the [SecretFiles.Candidates], holds a secret. The result is valid until the
+// file changes. If the result depends on the file's content and that cannot be read, it returns true and the error.
 func (l *SecretFiles) IsSecret(path string) (bool, error) {
 	f, isNamed := l.named[path]
 	if isNamed && !f.IsCertificate {
@@ -72,7 +72,7 @@ func (l *SecretFiles) Folders() (paths []string) {
 	return paths
 }
 
-// resolved returns the absolute path without symbolic links, as far as it exists.
+// resolved returns the absolute form of path, with the symbolic links resolved in the part of it that exists.
 func resolved(path string) string {
 	if full, err := filepath.Abs(path); err == nil {
 		path = full

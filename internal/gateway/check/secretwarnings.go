@@ -19,7 +19,7 @@ const maxLinkSearchEntries = 20_000
 type root struct {
 	dir       string
 	real      string // dir without symbolic links
-	subject   string // for messages
+	subject   string // names the service and its option in warnings
 	pos       conf.Pos
 	hidesDots bool
 }
@@ -34,7 +34,7 @@ func rootsOf(cfg *conf.Config) (roots []root) {
 	return roots
 }
 
-// exposes reports whether a request could name path.
+// exposes reports whether the file at path lies in the served directory r, and is not hidden as a dotfile.
 func (r root) exposes(path string) bool {
 	return slices.ContainsFunc(placesOf(path), func(place string) bool {
 		name, ok := nameIn(r.real, place)
@@ -47,13 +47,14 @@ func (r root) hides(name string) bool {
 	return r.hidesDots && name != "." && strings.Contains("/"+strings.TrimPrefix(name+"/", ".well-known/"), "/.")
 }
 
-// placesOf returns the real paths of path itself, and of the file that it leads to. The two differ in a Kubernetes
-// volume, whose files are links into a hidden folder.
+// placesOf returns two resolved forms of path: one that keeps a final symbolic link, and one that follows it. The two
+// differ in a Kubernetes volume, whose files are links into a hidden folder.
 func placesOf(path string) []string {
 	return []string{filepath.Join(resolved(filepath.Dir(path)), filepath.Base(path)), resolved(path)}
 }
 
-// nameIn returns the slash-separated name of place in dir, and whether it is there. Both are real paths.
+// nameIn returns the slash-separated path of place relative to dir, and whether place lies inside dir. Neither argument
+// may contain unresolved symbolic links.
 func nameIn(dir, place string) (string, bool) {
 	name, err := filepath.Rel(dir, place)
 	return filepath.ToSlash(name), err == nil && filepath.IsLocal(name)
@@ -114,14 +115,15 @@ func (l *SecretFiles) namedByFolder() map[string][]string {
 	return below
 }
 
-// SecretLinkWarnings reports the secrets that [SecretWarnings] does not, and that clients could name all the same: by a
-// link in a served directory, or as the body of a response. It searches the directories.
+// SecretLinkWarnings reports the secrets that [SecretWarnings] misses: those that a link in a served directory leads
+// to, and those that are configured as the body of a response. It searches the served directories.
 func SecretLinkWarnings(cfg *conf.Config) (found conf.Diagnostics) {
 	l, roots := SecretFilesOf(cfg), rootsOf(cfg)
 	secrets := l.existing()
 	for _, r := range roots {
 		left := maxLinkSearchEntries / len(roots)
-		// What cannot be listed is skipped: the service refuses the secrets there too.
+		// Skip folders that cannot be listed. Only a warning is lost, since the service still refuses to serve secrets
+		// from them.
 		_ = fs.WalkDir(os.DirFS(r.dir), ".", func(name string, e fs.DirEntry, err error) error {
 			if left--; left < 0 || err != nil && e == nil {
 				return fs.SkipAll
@@ -154,12 +156,13 @@ type secret struct {
 	info fs.FileInfo
 }
 
-// A stamp is the same for all names of a file. Unlike an inode, it is known on Windows too.
+// A stamp is a file's size and modification time, which all links to the file share. Unlike an inode number, it is
+// available on Windows too.
 type stamp struct{ size, modified int64 }
 
 func stampOf(info fs.FileInfo) stamp { return stamp{info.Size(), info.ModTime().UnixNano()} }
 
-// A secretSet finds secrets without comparing a file with each of them.
+// A secretSet indexes secret files by size and modification time, so that a file need not be compared with all of them.
 type secretSet map[stamp][]secret
 
 func (l *SecretFiles) existing() secretSet {

@@ -16,8 +16,9 @@ import (
 	"github.com/kzfast/kzfast/internal/util/resolver"
 )
 
-// A start has three steps: validate, build the gateway, and open its sockets and its access log. 'kzfast check' runs the
-// code of the first two, and predicts the third. A rule belongs into validate, which names lines and finds all faults at once.
+// Starting a gateway takes three steps: validating the configuration, building the gateway, and opening its sockets and
+// access log. 'kzfast check' runs the first two, and predicts the result of the third. New rules belong in validate,
+// which reports line numbers and finds all errors at once.
 
 // A Builder builds the gateway of a configuration as a start does, and discards it.
 type Builder func(*conf.Config) error
@@ -38,11 +39,11 @@ func validate(file string, o conf.Options) (cfg *conf.Config, own, host conf.Dia
 	return cfg, own.Distinct(), append(cfg.CheckHost(names), here...).Distinct()
 }
 
-// forBuild returns a copy of cfg from which to build a gateway, without a truststore whose file is missing.
+// forBuild returns a copy of cfg from which to build a gateway. The copy omits the truststore if its file is missing.
 func forBuild(cfg *conf.Config) *conf.Config {
 	built := *cfg
 	if st := cfg.TrustStore; st != nil && !st.Present {
-		built.TrustStore = nil // Validation has failed if one is needed. Relays trust the system's roots.
+		built.TrustStore = nil // Validation has already rejected any use that requires it. Relays use the system's roots.
 	}
 	return &built
 }
@@ -74,8 +75,8 @@ func isNoDirectory(path string) bool {
 	return errors.Is(err, syscall.ENOTDIR) || err == nil && !info.IsDir()
 }
 
-// predictOpening reports what a start on this host could not open, besides the accepts. Permissions are not judged, since
-// the gateway may run as another user.
+// predictOpening reports the admin addresses and the access log that a gateway could not open on this host. It does not
+// check file permissions, since the gateway may run as another user.
 func predictOpening(file string, cfg *conf.Config) conf.Diagnostics {
 	found, log := cfg.CheckOperatorAddresses(conf.SystemResolver{}), cfg.Gateway.AccessLog
 	if log == "" || log == "stdout" {
@@ -95,7 +96,8 @@ func predictOpening(file string, cfg *conf.Config) conf.Diagnostics {
 	return found
 }
 
-// predictWarnings reports what a start on this host would warn of. It leaves out the directories that explained covers.
+// predictWarnings returns the warnings that a gateway would log when it starts on this host. It skips the directories
+// that already have a diagnostic in explained.
 func predictWarnings(cfg *conf.Config, explained conf.Diagnostics) (found conf.Diagnostics) {
 	for _, s := range cfg.Services {
 		if s.Directory == nil || s.Tolerated != "" {

@@ -82,7 +82,8 @@ func predatesVariables(release string) bool {
 	return false
 }
 
-// ignoredBy returns the sorted names of those variables whose values would be lost in a release.
+// ignoredBy returns the sorted names of the environment variables in values that have an effect now, but that the given
+// release would ignore.
 func ignoredBy(release string, values map[string]string) []string {
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(values)), func(name string) bool {
 		v, ok := variables[name]
@@ -90,7 +91,7 @@ func ignoredBy(release string, values map[string]string) []string {
 	})
 }
 
-// isOlder compares releases by their three numbers. It is false if one lacks them.
+// isOlder reports whether release precedes than. It returns false unless both begin with MAJOR.MINOR.PATCH.
 func isOlder(release, than string) bool {
 	var a, b [3]int
 	_, errA := fmt.Sscanf(release, "%d.%d.%d", &a[0], &a[1], &a[2])

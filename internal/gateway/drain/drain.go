@@ -85,9 +85,9 @@ func (d *Drainer) Shutdown(ctx context.Context, progress *report.Bulletin) {
 	d.withdraw()
 	progress.LogDraining(d.target.OpenSessions())
 	linger, timeout := d.ShutdownLinger(drained)
-	// The ports stay open behind a load balancer that polls readiness.
+	// Closing the ports is needed only if no load balancer polls readiness, and so none would notice the drain.
 	onlyRefusalHelps := d.LetsCallsFinish() && !g.Members.Own.Probes.IsPolled()
-	if d.target.IsRefusing() { // A manual drain is past its linger, and may have left ports open.
+	if d.target.IsRefusing() { // A manual drain already refuses sessions, but may have left ports open.
 		d.retirePorts(ctx)
 	}
 	tasks.Pause(ctx, linger)
@@ -95,7 +95,8 @@ func (d *Drainer) Shutdown(ctx context.Context, progress *report.Bulletin) {
 		d.closePorts(ctx, onlyRefusalHelps)
 	}
 	lingeredUntil := time.Now()
-	// This comes before refusing sessions, which would drop the clients that still arrive.
+	// Close the ports before refusing sessions. Otherwise clients that still connect would be dropped instead of trying
+	// another address.
 	hasClosed, hasSpared := d.retirePorts(ctx)
 	if hasClosed && timeout > 0 {
 		d.awaitNewcomers(ctx, min(handshakeTime, timeout/2))
@@ -138,7 +139,8 @@ func (d *Drainer) Shutdown(ctx context.Context, progress *report.Bulletin) {
 	d.o.Relays.Finish(ctx, deadline)
 }
 
-// runGuarded runs a step in the background of a shutdown, which must go on if the step panics.
+// runGuarded runs a background step of a shutdown. It recovers from a panic in the step, so that the shutdown
+// continues.
 func (d *Drainer) runGuarded(step func()) {
 	_ = d.o.Panics.Run("drain", func() error { step(); return nil })
 }

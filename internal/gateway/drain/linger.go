@@ -34,15 +34,16 @@ func (d *Drainer) Linger(deadline time.Duration) time.Duration {
 	if !g.Members.Alone() && g.Members.Own.Probes.IsPolled() {
 		polled = max(g.Config.Gateway.DrainLingerPolled, d.timeToNoticeDrain())
 	}
-	if deadline > 0 { // Clients need the second half of the time to move.
+	if deadline > 0 { // Linger for at most half of the time, so that clients have the other half to move.
 		polled = min(polled, deadline/2)
 	}
 	return max(d.minLinger(), polled)
 }
 
-// ShutdownLinger returns how long a shutdown keeps accepting new sessions, and how long clients have to leave after that.
-// drained is how long an operator's drain has already run. The wait for a load balancer comes out of kz:drain.timeout, so
-// that the shutdown fits the supervisor's stop timeout however slowly /ready is polled.
+// ShutdownLinger splits the time of a shutdown: linger is how long new sessions are still accepted, and timeout is how
+// long clients then have to leave. drained is how long a manual drain has already run. Any time added to linger for a
+// load balancer to notice is subtracted from timeout, so that the shutdown fits the supervisor's stop timeout however
+// slowly /ready is polled.
 func (d *Drainer) ShutdownLinger(drained time.Duration) (linger, timeout time.Duration) {
 	timeout = d.target.Running().Config.Gateway.DrainTimeout
 	if timeout <= 0 {

@@ -24,8 +24,8 @@ type manualDrain struct {
 	isStopping bool
 }
 
-// beginShutdown ends an operator's drain, and rules out a later undrain, which would let clients in again. It returns
-// how long that drain has run.
+// beginShutdown ends any manual drain, and disables Undrain so that clients cannot be admitted again. It returns how
+// long the manual drain had run.
 func (d *Drainer) beginShutdown() (drained time.Duration) {
 	p := &d.manual
 	p.commands.Lock()
@@ -117,7 +117,7 @@ func (d *Drainer) runManual(ctx context.Context, order wire.Drain, following *sy
 		d.o.Log.Info("drained", "sessions", d.target.OpenSessions())
 	}
 	for ; ctx.Err() == nil && time.Now().Before(order.Until); tasks.Pause(ctx, members.DrainInterval) {
-		d.detachBatch() // A resumable stream may reconnect to this member while its ports are open.
+		d.detachBatch() // Repeat this, because a resumable stream may reconnect here while the ports are open.
 	}
 }
 

@@ -21,7 +21,7 @@ func (d *Drainer) withdraw() {
 	d.target.Running().Tunnels.Drain(true)
 }
 
-// handshakeTime is how long a client that has connected just before the ports closed has for its handshake.
+// handshakeTime is how long a client gets to complete its handshake if it connected just before the ports closed.
 const handshakeTime = 500 * time.Millisecond
 
 // closePorts closes the client ports if nothing else would send clients to another member, as with DNS round robin. A

@@ -37,7 +37,7 @@ type CachedLogin struct {
 	Ends  time.Time // zero for never
 }
 
-// Cache holds the logins of this member and of the others. A nil *Clients is an empty cache.
+// Cache holds the logins of the clients of all cluster members. A nil *Cache is an empty cache.
 type Cache struct {
 	log      *slog.Logger
 	logged   throttle.Throttle
@@ -50,11 +50,11 @@ type Cache struct {
 	remotes map[string]*remote
 }
 
-// A remote is the state kept for another member.
+// A remote holds the cached logins of another member, and the state of synchronization with it.
 type remote struct {
 	synced           bool // the member has all logins of this one, except for pending changes
 	received         bool
-	lost             bool // its link is down, and its logins were added to recent
+	lost             bool // the member is unreachable, and its logins were added to Cache.recent
 	updatedSinceLoss bool // an update has arrived since it was lost, so a further loss starts a new grace period
 	logins           *table
 }
@@ -144,7 +144,7 @@ func (c *Cache) HandleEvent(e cluster.Event) {
 	}
 }
 
-// addRemote starts the state for a member. The caller holds mu.
+// addRemote creates the cache state for another member. The caller holds mu.
 func (c *Cache) addRemote(id string) *remote {
 	o := &remote{logins: newTable()}
 	c.remotes[id] = o

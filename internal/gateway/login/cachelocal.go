@@ -41,7 +41,7 @@ func (c *Cache) Enter(l *CachedLogin) {
 	o.changed[l.Key] = true
 }
 
-// Leave removes a client whose connection has ended.
+// Leave records that a client with the login k has disconnected.
 func (c *Cache) Leave(k CacheKey) {
 	o := &c.local
 	o.mu.Lock()
@@ -67,7 +67,8 @@ func (o *local) takeChanges() iter.Seq[change] {
 	return current(o, changed)
 }
 
-// all returns every login. One that is added or removed meanwhile may be missed; it is among the next changes.
+// all yields every login of this member. A login that is added or removed meanwhile may be missed, but the next call of
+// takeChanges reports it.
 func (o *local) all() iter.Seq[change] { return current(o, o.logins) }
 
 // current yields the current state of each login in keys. It releases the lock while it yields, which is safe because

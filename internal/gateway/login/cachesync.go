@@ -15,7 +15,8 @@ import (
 	"github.com/kzfast/kzfast/internal/util/tasks"
 )
 
-// An update is a format number followed by fields (see package formats).
+// An update, the message that tells other members of login changes, is a format number followed by fields with these
+// tags (see package formats).
 const (
 	tagWantsAll = iota + 1 // the sender has received no update from the receiver yet
 	tagAdded               // a login, itself encoded as fields
@@ -33,7 +34,8 @@ const (
 	syncInterval = 500 * time.Millisecond
 	maxParallel  = 8 // the number of members to which an update is sent concurrently
 
-	// maxUpdateBytes keeps an update among the cluster's small messages, of which a member reads any number at once.
+	// maxUpdateBytes keeps an update small enough for the cluster's class of small messages, which a member reads
+	// without a concurrency limit.
 	maxUpdateBytes = 60 << 10
 	// updateGap is the pause between the updates of one round, because a member drops the messages that it cannot
 	// queue.
@@ -111,7 +113,8 @@ func (c *Cache) send(ctx context.Context, all Cluster, members []string, updates
 	}
 }
 
-// tell sends an update to members, and returns those that it has reached. The others get all logins in the next round.
+// tell sends an update to members, and returns those that received it. The others are marked as out of sync, so they
+// get all logins in the next round.
 func (c *Cache) tell(all Cluster, members []string, update []byte) (reached []string) {
 	var senders errgroup.Group
 	senders.SetLimit(maxParallel)
@@ -166,7 +169,7 @@ func (l *CachedLogin) Append(b []byte) []byte {
 	return l.appendResult(formats.AppendText(b, tagKey, l.Key[:]))
 }
 
-// appendResult appends all of l but its key.
+// appendResult appends the encoding of l to b, without the key.
 func (l *CachedLogin) appendResult(b []byte) []byte {
 	b = formats.AppendText(b, tagUser, l.User)
 	for _, r := range l.Roles {

@@ -7,16 +7,17 @@ import "sync"
 //
 // Members exchange a keyed hash of each client's credentials, together with the login server's result.
 
-// entryBytes is the memory that a login takes besides its encoded fields: a slot in a map that has just grown, and the
-// rounding of an allocation.
+// entryBytes estimates the memory overhead of a cached login: its slot in a map that has just grown, plus the rounding
+// of its allocation.
 const entryBytes = 100
 
 // A table holds the logins of one other member. They stay encoded, which takes less than half the
 // memory, and few are ever read.
 type table struct {
-	bytes int64 // guarded by Clients.mu
+	bytes int64 // guarded by Cache.mu
 
-	// Writers hold Clients.mu as well. Event loops take mu, so it is held for one login at a time.
+	// mu guards the logins. Writers also hold Cache.mu. Event loops take mu, so it is held for only one login at a
+	// time.
 	mu     sync.RWMutex
 	logins map[CacheKey]string
 }

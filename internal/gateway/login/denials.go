@@ -39,7 +39,7 @@ func denialOf(res *auth.Result) *front.Denial {
 		d.Reason, d.Remedy = "the authentication server "+auth.ErrNoUser.Error(), auth.NoUserRemedy
 	case res.Status == auth.Unavailable:
 		d.Reason, d.Remedy = "the authentication server is unreachable or overloaded", "see 'kzfast alarms' and the log"
-		if res.Err != nil { // goes into the remedy, because logging is throttled by reason
+		if res.Err != nil { // keep the error out of Reason, which is the key for log throttling
 			d.Remedy = report.Excerpt([]byte(outage.Reason(res.Err))) + "; " + d.Remedy
 		}
 	case res.Lacks != "":

@@ -13,9 +13,9 @@ import (
 // disconnects.
 const assumedPatience = loginTimeout / 4
 
-// A loginLimiter limits the concurrent logins at the servers of a realm: always to a fixed number, and during an overload also
-// to the adaptive limit of [pacing.Handshakes]. The adaptive limit relies on assumedPatience, so it applies only while
-// logins time out in the queue, and then to all clients. A gate is safe for any goroutine.
+// A loginLimiter limits the concurrent logins at the servers of a realm: always to a fixed number, and during an
+// overload also to the adaptive limit of [pacing.Handshakes]. The adaptive limit relies on assumedPatience, so it
+// applies only while logins time out in the queue, and then to all clients. It is safe for concurrent use.
 type loginLimiter struct {
 	unanswered pacing.Handshakes
 

@@ -5,8 +5,8 @@ import (
 	"github.com/kzfast/kzfast/internal/front"
 )
 
-// Preview is like Check for a client without a certificate, but changes no counters or limits. now is false if the
-// result depends on an authentication server.
+// Preview is a dry run of Check for a client without a certificate, and changes no counters or limits. now is false if
+// the result cannot be known without asking an authentication server.
 func (g *guard) Preview(client front.Client, authorization []byte) (l front.Login, now bool) {
 	realm := g.realm.Realm
 	realm.ReadOnly = true

@@ -32,7 +32,7 @@ func (g *guard) credentials(client auth.Client, authorization []byte) [][]byte {
 	return credentials
 }
 
-// withTicket adds the ticket under which the other members cache l.
+// withTicket returns l with a ticket, the record under which the other members cache the login.
 func (g *guard) withTicket(l front.Login, client auth.Client, authorization []byte) front.Login {
 	if l.Status != 0 || g.clients == nil {
 		return l
@@ -59,7 +59,7 @@ func (g *guard) cachedLogin(client auth.Client, authorization []byte) (l front.L
 	return front.Login{Principal: known.User, Roles: known.Roles, Expires: known.Ends, Ticket: &ticket{*known, recheck}}, true
 }
 
-// hold publishes a login to the other members until the session of r ends.
+// hold shares the login t with the other members' caches until the session of r ends.
 func (r *timedReceiver) hold(ch session.Channel, t *ticket, clients *Cache) {
 	r.ticket, r.clients = t, clients
 	clients.Enter(&t.CachedLogin)

@@ -56,7 +56,7 @@ func (m Port) CheckAddress() error {
 	return nil
 }
 
-// loopbackAlarm returns an alarm while this member is alone because its name resolves to loopback.
+// loopbackAlarm returns an alarm if this member has no peers and its cluster host name resolves to a loopback address.
 func (m *Members) loopbackAlarm() []api.Trouble {
 	if m.loopbackCause == "" || !m.Alone() {
 		return nil

@@ -12,8 +12,8 @@ import (
 	"github.com/kzfast/kzfast/internal/admin/api"
 )
 
-// portAlarmDelay is how long a port fault must last to raise an alarm. It covers the time in which a dead member's port
-// is closed but its death has not been detected.
+// portAlarmDelay is how long another member's client port must be faulty before an alarm is raised. The delay avoids a
+// false alarm for a member that has crashed, but has not been declared dead yet.
 const portAlarmDelay = 5 * time.Second
 
 // portAlarms builds the alarms about the client ports of other members.

@@ -13,12 +13,12 @@ type portStates map[balance.Door]*portState
 type portState struct {
 	failures int    // consecutive probes without a response
 	leadsTo  string // the ID of the wrong member that responded, or ""
-	passes   int    // successful probes since then; one is not enough, since a host name may have several addresses
+	passes   int    // successful probes since leadsTo was set; one is not enough, since a host name may have several addresses
 }
 
 func (p *portState) isFaulty() bool { return p.failures >= probeFailureThreshold || p.leadsTo != "" }
 
-// isUndecided reports whether a port is between healthy and faulty, so that a few more probes will decide.
+// isUndecided reports whether any port has inconclusive probe results, so that more probes are needed.
 func (s portStates) isUndecided() bool {
 	for _, p := range s {
 		if !p.isFaulty() || p.passes > 0 {

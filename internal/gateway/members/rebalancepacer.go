@@ -6,7 +6,8 @@ import (
 )
 
 const (
-	// The first trial releases an eighth of the surplus, within these bounds. Later trials release the minimum.
+	// Rebalancing starts with a trial, which releases a few clients to see whether other members keep them. The first
+	// trial releases an eighth of the surplus, within these bounds. Later trials release the minimum.
 	minTrial = 2
 	maxTrial = 16
 
@@ -59,7 +60,7 @@ func (p *RebalancePacer) Step(members []MemberLoad, surplus, released int) int {
 	if surplus > 0 && p.credit == 0 {
 		p.tryTrial(surplus, !slices.ContainsFunc(receivers, func(m MemberLoad) bool { return !m.IsFailing }))
 	}
-	p.credit = min(p.credit, creditPerGain*surplus) // so that none is left for a member that falls ill later
+	p.credit = min(p.credit, creditPerGain*surplus) // cap the credit, so that leftovers cannot send clients to a member that fails later
 	return min(p.credit, surplus)
 }
 

@@ -40,7 +40,7 @@ const (
 // A RebalanceEvent is a change of the plan that operators should know of. Its value is the log message.
 type RebalanceEvent string
 
-// The events that a [RebalancePlanner] reports.
+// These are the rebalancing events that a [RebalancePlanner] reports.
 const (
 	Started  RebalanceEvent = "rebalancing started"
 	Finished RebalanceEvent = "rebalancing finished"
@@ -68,7 +68,7 @@ type attempt struct {
 	debt    int            // closes that moved clients have not made up for; see creditPerMove
 	divisor int
 
-	// The state of the current round.
+	// The following fields describe the current round of closing clients.
 	quota  int // clients that this member has yet to close
 	closes int // clients that all members close
 	before int // clients in the cluster at the start of the round
@@ -152,7 +152,7 @@ func (p *RebalancePlanner) endRound(rate int) {
 		gain += max(lowest-d.deficit[id], 0)
 	}
 	debt := max(a.debt+a.closes-creditPerMove*len(p.known)*gain, -a.closes)
-	// Late reconnects may still change the result.
+	// Keep waiting, because clients that reconnect late may still change the result.
 	if (present.isEven || debt > 0) && clients < a.peak && a.waited < returnTicks {
 		return
 	}

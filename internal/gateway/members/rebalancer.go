@@ -39,7 +39,8 @@ func (r *rebalancer) start(m *Members, workers []*session.Worker) {
 }
 
 func (s *State) rebalance(ctx context.Context, log *slog.Logger, workers []*session.Worker) {
-	// After an upgrade, the other members must see this one as newly joined, as its new planner does.
+	// Wait before the first report, so that after a binary upgrade the other members treat this one as newly joined, as
+	// its new planner does.
 	tasks.Pause(ctx, 3*RebalanceTick)
 	planner := RebalancePlanner{Self: s.ID, Report: func(e RebalanceEvent) { log.Info(string(e)) }}
 	for ; ctx.Err() == nil; tasks.Pause(ctx, RebalanceTick) {

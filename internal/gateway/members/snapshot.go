@@ -26,7 +26,7 @@ type keptOther struct {
 	Unlinked bool
 }
 
-// Snapshot fills in k, except for k.Names.
+// Snapshot saves what is known about the other members in k, for a binary upgrade. It leaves k.Names to the caller.
 func (m *Members) Snapshot(k *KeptMembers) {
 	m.mu.Lock()
 	defer m.mu.Unlock()

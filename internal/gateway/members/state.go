@@ -29,7 +29,7 @@ type State struct {
 
 	mu     sync.Mutex // held while an event is handled; guards the fields below
 	active *Members
-	share  Share   // this member's share
+	share  Share   // the load that this member reports for rebalancing
 	claims *claims // verifies the targets of other members; nil if all are trusted
 	// banner holds the members that the startup banner lists. It becomes nil once the cluster's events have caught up
 	// with that list.

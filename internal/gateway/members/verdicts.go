@@ -12,8 +12,8 @@ import (
 // Verdicts reports to operators which members keep failing their clients ("ill" members), and why.
 type Verdicts struct{ *Members }
 
-// Troubles returns one alarm for each ill member. The alarm's subject is the ill member, so the cluster lists it only
-// once.
+// Troubles returns one alarm for each member that keeps failing its clients. The alarm's subject is that member, so the
+// cluster lists it only once.
 func (v Verdicts) Troubles(time.Time) (list []api.Trouble) {
 	for _, x := range v.Table.Diagnoses() {
 		if x.Condition != balance.Active {

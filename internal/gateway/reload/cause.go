@@ -25,7 +25,7 @@ var (
 	LoginChanged         = Cause{wsproto.CodeServiceRestart, "logins have changed"}
 	CertificateNeeded    = Cause{wsproto.CodeServiceRestart, "certificate needed"}
 	ServiceTypeChanged   = Cause{wsproto.CodeServiceRestart, "service has another type"}
-	// The new service has failed to take the session over.
+	// notContinued is the cause if the new service fails to take the session over.
 	notContinued   = Cause{wsproto.CodeServiceRestart, "service could not go on"}
 	ServiceRemoved = Cause{wsproto.CodeGoingAway, serviceRemoved}
 )

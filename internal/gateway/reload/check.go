@@ -55,9 +55,9 @@ func (m *Migration) checkOtherRoutes(w *session.Worker, c session.Session, s *su
 	return nil, nil
 }
 
-// hasPassedOwner reports whether c was checked against the rules of r when it connected, because a backend might take
-// its ambiguous path for one of r. If r requires a login, c must also have one, since release 1.5.0 did not enforce
-// that.
+// hasPassedOwner reports whether c already passed the rules of r when it connected, although another route serves it.
+// That happens if a backend might interpret its path as one of r. If r requires a login, c must also be logged in,
+// which release 1.5.0 did not enforce.
 func hasPassedOwner(w *session.Worker, c session.Session, r *front.Route) bool {
 	isSame := func(o *session.Route) bool { return o.Accept == r.Accept }
 	if !slices.ContainsFunc(session.OwnersOf(c), isSame) {

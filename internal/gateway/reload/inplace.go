@@ -62,7 +62,7 @@ func Commit(ctx context.Context, old, next Generation, hooks Hooks) (api.Reload,
 	next.Services.EachPool((*upstream.Pool).EndReview)
 	for _, w := range next.Listeners.Workers {
 		if ctx.Err() == nil {
-			// This fails only if the loop has stopped, which frees the routes too.
+			// Ignore the error: it means that the loop has stopped, which frees the old routes too.
 			_ = session.On(context.WithoutCancel(ctx), w.Worker, func() { session.DropRetiredRoutes(w.Worker) })
 		}
 	}

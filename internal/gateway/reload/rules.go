@@ -10,8 +10,8 @@ import (
 	"github.com/kzfast/kzfast/internal/session/websocket"
 )
 
-// A RuleChange holds the old and new access rules of a route, and finds the clients that may not stay. Nil means no
-// change.
+// A RuleChange holds the old and new access rules of a route, and decides which connected clients must be closed. A nil
+// *RuleChange means that nothing has changed.
 type RuleChange struct {
 	before, now *wire.Rules
 	was, realm  *wire.Realm // These are the route's old and new login realms.
@@ -19,7 +19,7 @@ type RuleChange struct {
 
 // CompareRules returns the change between a route's old and new rules, or nil if it can affect no client.
 func CompareRules(before, now *wire.Rules, realms, realmsNow map[string]*wire.Realm) *RuleChange {
-	if before == nil || now == nil { // An early release has not saved its rules.
+	if before == nil || now == nil { // The rules are unknown, as in the snapshot of an early release.
 		return nil
 	}
 	v := &RuleChange{before, now, realms[before.Realm], realmsNow[now.Realm]}

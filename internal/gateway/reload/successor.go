@@ -9,7 +9,7 @@ import (
 	"github.com/kzfast/kzfast/internal/session"
 )
 
-// A successor says what becomes of the sessions of one old route, after a reload or an upgrade.
+// A successor describes what happens to the sessions of one old route after a reload or a binary upgrade.
 type successor struct {
 	from          *RetiredRoute
 	route         *front.Route             // route is the new route, or nil if the service was removed.

@@ -9,7 +9,8 @@ import (
 	"github.com/kzfast/kzfast/internal/gateway/operators/report"
 )
 
-// firstOrder is how long a certificate may be missing without an alarm, unless an order has failed.
+// firstOrder is the time allowed for the first ACME order. A missing certificate raises an alarm only after this time,
+// or once an order has failed.
 const firstOrder = 20 * time.Second
 
 // NotShared is the message for a cluster that uses ACME but has no cluster key.
@@ -44,12 +45,13 @@ func (st *Stores) Ready() error {
 	return nil
 }
 
-// IsFetching reports whether [Stores.Ready] would fail. Once the member has asked the others, it is cheap enough for every handshake.
+// IsFetching reports whether this member is still fetching a certificate from other members, so that [Stores.Ready]
+// would fail. Once the fetch is over, it is cheap enough to call for every TLS handshake.
 func (st *Stores) IsFetching() bool {
 	return st.ACME != nil && st.ACME.IsFetching() && st.Ready() != nil
 }
 
-// missing returns an alarm for each host without a certificate. An expired one has an alarm of its own.
+// missing returns an alarm for each host without a certificate. Expired certificates are reported separately.
 func (st *Stores) missing() (list []api.Trouble) {
 	for _, host := range st.obtainedHosts() {
 		if st.Keys.Covers(host) {

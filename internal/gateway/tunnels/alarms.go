@@ -19,19 +19,20 @@ import (
 const (
 	// restartGrace is how long a tunnel may be missing without an alarm. It covers a restart and the dial backoff.
 	restartGrace = 10 * time.Second
-	// discoveryGrace is how long the tunnel to a member of the outer cluster may be missing without an alarm. It is
-	// longer, because a load balancer picks that member only by chance.
+	// discoveryGrace is how long the tunnel to one particular member of the outer cluster may be missing without an
+	// alarm. It exceeds restartGrace, because it may take many attempts until a load balancer picks that member.
 	discoveryGrace = 30 * time.Second
 	maxListed      = 5 // the most names or members that one alarm lists
 )
 
-// A diagnosis is the state of a name. Unless the name is up, it has a reason and perhaps a remedy.
+// A diagnosis is the state of the reverse tunnel for one service name. Unless the tunnel is up, it has a reason and may
+// have a remedy.
 type diagnosis struct {
 	state          api.TunnelState
 	reason, remedy string
 }
 
-// diagnose evaluates the name with index i.
+// diagnose returns the state of the reverse tunnel for the service name with index i.
 func (p *rendezvous) diagnose(i int) diagnosis {
 	if p.isOuter() {
 		return p.diagnoseOuter(i)
@@ -79,7 +80,7 @@ func (p *rendezvous) diagnoseInner(i int) diagnosis {
 	return diagnosis{api.TunnelMissing, reason, remedy + "; the tunnel endpoint is at " + report.Place(p.conf.Pos)}
 }
 
-// refusalOf returns why an outer gateway refuses the name, or "" if none does.
+// refusalOf returns why an outer gateway refuses to bind the tunnel name n, or "" if none refuses.
 func refusalOf(n *reverse.NameStatus) string {
 	for _, p := range n.Peers {
 		if p.Refused != "" {
@@ -150,7 +151,8 @@ func describeRefusal(r *reverse.RefusedBind) string {
 	return fmt.Sprintf("the bind of %s is refused: %s", address(r.Peer), sanitize(r.Text))
 }
 
-// alarmSubject identifies the alarm of a name. It includes the rendezvous only if needed, so that members share the alarm.
+// alarmSubject returns the subject of the alarm for the tunnel name with index i. It includes the rendezvous URI only
+// if the name is ambiguous, so that the alarms of different members are usually identical and get merged.
 func (v *View) alarmSubject(p *rendezvous, i int) string {
 	name := p.status.Names[i].Name
 	if slices.ContainsFunc(v.list, func(q *rendezvous) bool { return q != p && q.isOuter() && q.index(p.conf.Names[i].Name) >= 0 }) {
@@ -159,7 +161,7 @@ func (v *View) alarmSubject(p *rendezvous, i int) string {
 	return name
 }
 
-// impact describes the effect of a missing tunnel on the worst affected service of a name.
+// impact describes how a missing tunnel for r affects the service that suffers most from it.
 func (v *View) impact(r *conf.Reversed) (_ api.Severity, effect string) {
 	for _, s := range r.Services {
 		switch {

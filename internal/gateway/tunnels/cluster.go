@@ -41,7 +41,7 @@ func (t *Tunnels) watch() {
 	}
 }
 
-// advertisable reports for each name whether its services should be advertised.
+// advertisable reports, for each reverse tunnel name, whether its services should be advertised to the balancers.
 func (t *Tunnels) advertisable() (list []bool) {
 	for _, o := range t.outers {
 		for _, n := range o.names {

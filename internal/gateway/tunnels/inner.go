@@ -13,7 +13,7 @@ import (
 	"github.com/kzfast/kzfast/internal/session"
 )
 
-// An inner is a rendezvous that this gateway dials.
+// An inner is a rendezvous URI to which this gateway connects from behind a firewall, to open reverse tunnels.
 type inner struct {
 	*reverse.Inner // nil before Run
 	conf           *conf.Meeting
@@ -62,10 +62,10 @@ func (t *Tunnels) Drain(draining bool) {
 	}
 }
 
-// IsInner reports whether this is an inner gateway.
+// IsInner reports whether this is an inner gateway: one that opens reverse tunnels from behind a firewall.
 func (t *Tunnels) IsInner() bool { return len(t.inners) > 0 }
 
-// IsRedundant reports whether this is an inner gateway, and other inner gateways serve all of its names.
+// IsRedundant reports whether this gateway opens reverse tunnels, and other gateways serve all of its tunnel names too.
 func (t *Tunnels) IsRedundant() bool {
 	return t.IsInner() && !slices.ContainsFunc(t.inners, func(in *inner) bool { return !in.IsRedundant() })
 }

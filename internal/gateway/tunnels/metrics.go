@@ -43,7 +43,8 @@ func (p *rendezvous) emitGauges(e metrics.Emitter) {
 	}
 }
 
-// emitCounters bypasses the cached status, so that the last values before a reload are complete.
+// emitCounters emits the tunnel counters. It reads them directly instead of from the cached status, so that the last
+// values before a reload are complete.
 func (p *rendezvous) emitCounters(e metrics.Emitter) {
 	s, uri, end := p.Counters(), p.conf.Place.String(), string(p.end())
 	e.Value(metrics.TunnelReconnects, float64(s.Reconnects), end, uri)

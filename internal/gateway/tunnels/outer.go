@@ -12,7 +12,7 @@ import (
 	"github.com/kzfast/kzfast/internal/util/tasks"
 )
 
-// An outer is a rendezvous at which this gateway listens.
+// An outer is a rendezvous URI at which this gateway accepts reverse tunnels from gateways behind a firewall.
 type outer struct {
 	*reverse.Outer // nil before Run
 	conf           *conf.Meeting
@@ -34,7 +34,7 @@ func (t *Tunnels) addOuter(m *conf.Meeting) {
 	t.outers = append(t.outers, o)
 }
 
-// namesOf returns the names that a service connects to, and whether it has no other backend.
+// namesOf returns the reverse tunnel names among the backends of s. all reports whether s has no other backend.
 func (t *Tunnels) namesOf(s *conf.Service) (names []*reverse.OuterName, all bool) {
 	for _, u := range s.Connects {
 		if n, ok := t.names[engine.PipeAddr(s.Carrier(u).URI.Host)]; ok {
@@ -44,7 +44,8 @@ func (t *Tunnels) namesOf(s *conf.Service) (names []*reverse.OuterName, all bool
 	return names, len(names) > 0 && len(names) == len(s.Connects)
 }
 
-// findAlternatives gives each name the other names that all of its services also connect to.
+// findAlternatives sets the Alternatives of each reverse tunnel name: the other names that every service using it also
+// has as backends.
 func (t *Tunnels) findAlternatives() {
 	for _, o := range t.outers {
 		for i, n := range o.names {
@@ -59,7 +60,7 @@ func (t *Tunnels) findAlternatives() {
 }
 
 func (o *outer) run(t *Tunnels, e *engine.Engine, self reverse.Gateway) {
-	changed := t.changed // the tunnels outlive this generation
+	changed := t.changed // capture only the channel, because the tunnels outlive t after a reload
 	o.Outer = reverse.NewOuter(e, reverse.OuterOptions{
 		Self: self, URI: o.conf.Place.String(), Names: o.names, Inactivity: o.conf.Inactivity, Log: t.Log, Canonical: conf.ReverseName,
 		OnChange: func() { tasks.Signal(changed) },

@@ -56,7 +56,7 @@ type Plan struct {
 	Names []NamePlan // set only for an outer gateway
 }
 
-// A NamePlan says who may bind a name.
+// A NamePlan describes which inner gateways may open reverse tunnels under one name.
 type NamePlan struct {
 	URI         string
 	Keys        []reverse.Key
@@ -79,7 +79,7 @@ func (t *Tunnels) Plan() (list []Plan) {
 	return list
 }
 
-// A Cut counts the clients of one name on one loop that a reload would close.
+// A Cut counts the clients of one reverse tunnel name that a reload would close on one event loop.
 type Cut struct {
 	Clients int // an upper bound
 	Outer   bool

@@ -40,7 +40,8 @@ type source interface {
 	Status(context.Context) (*reverse.Status, error)
 }
 
-// A rendezvous is the cached status of a source, with some history. Its names are in the order of the configuration.
+// A rendezvous caches the status and recent history of the reverse tunnels at one rendezvous URI. Its tunnel names are
+// in the order of the configuration.
 type rendezvous struct {
 	source
 	conf    *conf.Meeting
@@ -204,7 +205,7 @@ func (p *rendezvous) tunnels(member string, now time.Time) (list []api.Tunnel) {
 	return list
 }
 
-// index returns the index of a name in any spelling, or -1.
+// index returns the index of the given tunnel name, which need not be in canonical form, or -1 if it is unknown.
 func (p *rendezvous) index(name string) int {
 	if i, ok := p.indexOf[conf.ReverseName(name)]; ok {
 		return i
@@ -271,7 +272,7 @@ func (v *View) ShowServices(to []api.Service) {
 	}
 }
 
-// advertiseDelay covers the time between a new tunnel and the advert of its services.
+// advertiseDelay is the time allowed from the opening of a tunnel until its services are advertised to the balancers.
 const advertiseDelay = 2 * time.Second
 
 // ShowBalancers adds the reason to balancers that have no targets because a tunnel is missing.

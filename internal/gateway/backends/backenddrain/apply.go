@@ -17,7 +17,7 @@ type target struct {
 	addr  netip.AddrPort // addr is zero for the whole backend.
 }
 
-// A match is a backend of this configuration that a subject names, as a whole or at one address.
+// A match is a configured backend, or one of its addresses, to which a drain command applies.
 type match struct {
 	*Backend
 	addr netip.AddrPort
@@ -37,8 +37,8 @@ func (m match) endpoints() []*upstream.Endpoint {
 	return slices.DeleteFunc(slices.Concat(current, retired), func(e *upstream.Endpoint) bool { return m.addr.IsValid() && e.Addr != m.addr })
 }
 
-// exists reports whether m is a whole backend, or an address that its name currently resolves to, here or at a member
-// that relays to it.
+// exists reports whether m is a whole backend, or an address to which the backend's name currently resolves, either on
+// this member or on a member that relays its connections.
 func (m match) exists() bool { return !m.addr.IsValid() || len(m.endpoints()) > 0 || m.isRelayed() }
 
 // isRelayed reports whether clients reach m through another member, or did so recently.
@@ -75,14 +75,14 @@ func (d *Drains) matches(s subject) (list []match) {
 	return list
 }
 
-// A decision is the drain that applies to a target.
+// A decision pairs a backend or address with the drain command that currently applies to it.
 type decision struct {
 	match match
 	order order
 }
 
-// decide applies the orders of the sets from oldest to newest, and returns the drains that remain. The undrain of a
-// host name also ends the drains of its addresses. d.mu must be held.
+// decide replays the drain and undrain commands in sets from oldest to newest, and returns the drains that remain.
+// Undraining a host name also ends the drains of its addresses. d.mu must be held.
 func (d *Drains) decide(sets ...orders) map[target]decision {
 	drained := make(map[target]decision)
 	for _, o := range sorted(sets...) {
@@ -102,7 +102,7 @@ func (d *Drains) decide(sets ...orders) map[target]decision {
 	return drained
 }
 
-// An activeDrain is a decision that is in effect for a target that exists.
+// An activeDrain is a drain that is being carried out, because its backend or address currently exists.
 type activeDrain struct {
 	decision
 	cancel context.CancelFunc // cancel stops the eviction of clients. It is nil until the eviction starts.
@@ -115,11 +115,11 @@ func (a *activeDrain) stopEviction() {
 	}
 }
 
-// These bound how long before a drain's deadline sticky sessions move to another backend. The deadline aborts all
-// requests, so the margin lets their last ones finish.
+// Sticky sessions move to another backend shortly before a drain's deadline, so that their last requests can finish
+// before the deadline aborts them. These constants bound that margin.
 const (
 	minPinMargin = 2 * time.Second  // A very short drain uses half of its length instead.
-	maxPinMargin = 30 * time.Second // This is longer than a long poll.
+	maxPinMargin = 30 * time.Second // The maximum exceeds the usual duration of a long poll.
 )
 
 func (o order) pinsEnd() time.Time {
@@ -130,7 +130,7 @@ func (o order) pinsEnd() time.Time {
 	return o.deadline().Add(-min(max(length/10, minPinMargin), length/2, maxPinMargin))
 }
 
-// apply updates the upstream pools to match the orders. d.mu must be held.
+// apply updates the upstream pools to match the current drain and undrain commands. d.mu must be held.
 func (d *Drains) apply() {
 	decisions := d.decide(d.local, d.shared)
 	drains := make(map[*upstream.BackendState]upstream.Drains)

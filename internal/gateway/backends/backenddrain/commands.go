@@ -28,7 +28,8 @@ func Normalize(typed string) string {
 	return secrets.Hide(typed)
 }
 
-// existing returns the matches of s that exist, or an error if there are none. d.mu must be held.
+// existing returns the backends and currently resolved addresses that s names, or an error if there are none. d.mu must
+// be held.
 func (d *Drains) existing(s subject) ([]match, error) {
 	list := slices.DeleteFunc(d.matches(s), func(m match) bool { return !m.exists() })
 	if len(list) == 0 {
@@ -43,11 +44,12 @@ func (d *Drains) DrainBackEnd(uri, service string, deadline time.Duration, force
 	if d.drain(s, deadline, force) == nil {
 		return nil
 	}
-	d.Discover(uri, service) // A replica that has just started is not in the cached DNS answer.
+	d.Discover(uri, service) // Resolve again, because a replica that has just started is not in the DNS cache.
 	return d.drain(s, deadline, force)
 }
 
-// discoverTime bounds Discover, which one command may call twice. Members wait 2 s for each other's responses.
+// discoverTime is the timeout of Discover. One admin command may call Discover twice, and both calls must fit into the
+// 2 s for which a cluster member waits for another's response.
 const discoverTime = 800 * time.Millisecond
 
 // Discover refreshes the DNS addresses of all backends of the services that uri may belong to.
@@ -88,8 +90,8 @@ func (d *Drains) drain(s subject, deadline time.Duration, force bool) error {
 	return nil
 }
 
-// hasAlternative reports whether a server of the service is up and takes clients, besides those that are leaving. It may be
-// reachable only through another member.
+// hasAlternative reports whether the service has a healthy server that accepts clients, other than those in leaving. A
+// server that is reachable only through another member counts too.
 func (d *Drains) hasAlternative(service string, leaving []match) bool {
 	isOut := func(e *upstream.Endpoint) bool {
 		return e.Drained() || slices.ContainsFunc(leaving, func(m match) bool {
@@ -111,7 +113,8 @@ func (d *Drains) hasAlternative(service string, leaving []match) bool {
 	})
 }
 
-// recheckTime is how long an undrain waits for its probes. Members wait 2 s for each other's responses.
+// recheckTime is how long an undrain waits for its health checks. It must be shorter than the 2 s for which a cluster
+// member waits for another's response.
 const recheckTime = time.Second
 
 // UndrainBackEnd ends a drain on this member, and probes the backend. down is the reason why the probe failed, or "".
@@ -160,7 +163,7 @@ func (d *Drains) undrain(s subject) ([]match, error) {
 	return list, nil
 }
 
-// WasDrained reports whether uri is an address that was drained lately, and that no service has any more.
+// WasDrained reports whether uri is a recently drained address that no longer belongs to any service.
 func (d *Drains) WasDrained(uri string) bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()

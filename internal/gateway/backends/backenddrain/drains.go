@@ -33,7 +33,7 @@ type Backend struct {
 	CloseIdle  func()                      // CloseIdle closes the service's idle connections to drained endpoints.
 }
 
-// Options connect [Drains] to the process.
+// Options holds the dependencies of [Drains].
 type Options struct {
 	Log     *slog.Logger
 	Tasks   *tasks.Group
@@ -81,8 +81,8 @@ func (d *Drains) followRenames() {
 	}
 }
 
-// Start begins to evict clients by the drains' deadlines, and to watch the DNS and the other members. It must be called
-// after the clients of a previous process have been restored.
+// Start begins evicting the clients of drained backends, and watching for DNS changes and other members' drains. After
+// a binary upgrade, call it only once the clients have been restored.
 func (d *Drains) Start() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -91,7 +91,8 @@ func (d *Drains) Start() {
 	d.o.Tasks.Go(d.watch)
 }
 
-// HandleEvent applies at once the drains of a member that joins, or returns after a partition.
+// HandleEvent handles a cluster event. When a member joins or returns after a partition, its drains are applied
+// immediately.
 func (d *Drains) HandleEvent(e cluster.Event) {
 	if e.Kind == cluster.Changed {
 		tasks.Signal(d.wake)

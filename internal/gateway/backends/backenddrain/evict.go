@@ -52,8 +52,8 @@ func (d *Drains) evict(ctx context.Context, a *activeDrain, until time.Time) {
 	}
 }
 
-// hasUnlisted reports whether the backend has connections that none of its addresses counts, such as those through
-// another member. They may lead to any address.
+// hasUnlisted reports whether the backend has connections that are not attributed to any of its addresses, such as
+// those relayed through another member. Any of them might lead to the drained address.
 func (m match) hasUnlisted() bool {
 	n := m.Summary().Connections
 	for _, e := range (match{Backend: m.Backend}).endpoints() {
@@ -62,7 +62,7 @@ func (m match) hasUnlisted() bool {
 	return n > 0
 }
 
-// isInUse reports whether clients are connected or connecting, or pinned sessions may still come.
+// isInUse reports whether clients are connected or connecting to m, or sticky sessions may still send it requests.
 func (m match) isInUse() bool {
 	return m.connections() > 0 || m.hasUnlisted() || m.isRelayed() || slices.ContainsFunc(m.endpoints(), func(e *upstream.Endpoint) bool {
 		_, keepsSessions := e.KeepsSessions()

@@ -21,7 +21,7 @@ const (
 	probeTimeout = 2 * time.Second
 )
 
-// A usage is what this member knows about the need for one drain.
+// A usage tracks whether this member still needs a drain, so that the drain can expire once its server is gone.
 type usage struct {
 	needed      bool // This member needs the drain.
 	witness     bool // This member can tell when the drain is no longer needed.
@@ -43,7 +43,8 @@ func (d *Drains) lapse() {
 	d.usage = next
 }
 
-// unneeded returns the drains of set that have lapsed, and puts the usage of all its drains into next.
+// unneeded returns the drains in set that no member needs any longer. It stores the updated usage of every drain in
+// next.
 func (d *Drains) unneeded(set orders, decisions map[target]decision, next map[order]*usage) (list []order) {
 	decided := make(map[order][]match)
 	for _, c := range decisions {
@@ -68,7 +69,7 @@ func (d *Drains) unneeded(set orders, decisions map[target]decision, next map[or
 	return list
 }
 
-// observe updates the usage of a drain from the matches that it decides.
+// observe updates u, the usage of the drain o. decided lists the backends and addresses to which o currently applies.
 func (d *Drains) observe(u *usage, o order, decided []match) {
 	for _, m := range decided {
 		if !m.exists() {

@@ -13,11 +13,11 @@ import (
 )
 
 const (
-	// maxDrains is how many drains operators can have at a time.
+	// maxDrains is the maximum number of backend drains that can be in effect at once.
 	maxDrains = 256
-	// maxOrders bounds a set of orders, undrains included.
+	// maxOrders is the maximum number of drain and undrain commands that one set stores.
 	maxOrders = 2 * maxDrains
-	// undrainMemory is how long an undrain is kept for members that have missed it.
+	// undrainMemory is how long an undrain command is remembered, so that it reaches members that have missed it.
 	undrainMemory = 24 * time.Hour
 )
 
@@ -27,7 +27,7 @@ type subject struct {
 	Service string `json:"service,omitempty"` // Service is "" for all services.
 }
 
-// addr returns the address that s may name, or zero.
+// addr returns the IP address and port or the Unix socket that s names, or the zero value if s has a host name.
 func (s subject) addr() netip.AddrPort {
 	if path, ok := strings.CutPrefix(s.URI, unixsock.Prefix); ok {
 		return unixsock.Addr(path)
@@ -46,7 +46,8 @@ func (s subject) host() string {
 // An order is a drain or an undrain. Times are in Unix nanoseconds. Other releases read its JSON, so only add fields.
 type order struct {
 	subject
-	// Version is the time of the order, raised if necessary to exceed every order that its member knew.
+	// Version orders the commands. It is the time of the command, raised if necessary to exceed every version that the
+	// issuing member knew.
 	Version int64 `json:"version"`
 	Until   int64 `json:"until,omitempty"` // Until is the deadline, or 0 for none.
 	Ended   int64 `json:"ended,omitempty"` // Ended is the time of an undrain, or 0 for a drain.
@@ -67,7 +68,7 @@ func (o order) compare(p order) int {
 		cmp.Compare(o.URI, p.URI), cmp.Compare(o.Service, p.Service))
 }
 
-// orders holds the latest order for each subject.
+// orders holds the latest drain or undrain command for each backend or address.
 type orders map[subject]order
 
 func (s orders) merge(o order) {
@@ -115,7 +116,7 @@ func (d *Drains) newOrder(s subject, deadline time.Duration) order {
 	return o
 }
 
-// ended returns the undrain that overrides o, and no later order.
+// ended returns an undrain command that cancels the drain o. It keeps the version of o, so it cancels no later drain.
 func (o order) ended() order {
 	o.Until, o.Ended = 0, time.Now().UnixNano()
 	return o

@@ -31,13 +31,15 @@ func (d *Drains) Snapshot() (encoded []byte, drained []Drained) {
 	return encoded, drained
 }
 
-// Restore applies a snapshot, after Configure. The drains of a release without orders stay local, as they were.
+// Restore applies the results of [Drains.Snapshot] after a binary upgrade. Call it after Configure. Releases up to
+// 1.3.0 save only drained, and those drains apply only to this member.
 func (d *Drains) Restore(encoded []byte, drained []Drained) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	var saved savedOrders
 	if json.Unmarshal(encoded, &saved) != nil {
-		// Such a release drains an http.proxy and its WebSockets separately. The last order wins, so deadlines go last.
+		// Releases up to 1.3.0 list the drains of an http.proxy and of its WebSockets separately. The last entry wins,
+		// so apply those with a deadline last.
 		for _, k := range slices.SortedStableFunc(slices.Values(drained), func(a, b Drained) int { return a.Until.Compare(b.Until) }) {
 			o := d.newOrder(subject{k.URI, k.Service}, 0)
 			if !k.Until.IsZero() {

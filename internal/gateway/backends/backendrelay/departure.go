@@ -14,8 +14,8 @@ import (
 	"github.com/kzfast/kzfast/wsproto"
 )
 
-// A relaying peer sees only bytes, so it cannot close a WebSocket gracefully. It announces its shutdown instead, and
-// the member that has the client closes or moves it.
+// A member that relays a backend connection sees only bytes, so it cannot close a WebSocket gracefully. Instead it
+// announces its shutdown, and the member to which the client is connected closes or moves the client.
 
 const (
 	// moveBatch is how many clients are asked to leave in one round of Run.
@@ -98,8 +98,8 @@ func (all *Services) leavePeers(ctx context.Context, others []cluster.Other, car
 	}
 }
 
-// needsClose reports whether c has to be closed before its relay ends. An HTTP request may still finish, and a client
-// with a handover gets another backend.
+// needsClose reports whether the session c has to be closed before the member that relays it stops. HTTP requests are
+// left to finish, and a client with kz:handover is moved to another backend instead.
 func needsClose(c session.Session) bool {
 	pair := session.PairOf(c)
 	isHandedOver := pair != nil && pair.OutlastsBackend()

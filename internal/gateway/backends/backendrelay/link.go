@@ -51,7 +51,8 @@ func (r *Relays) Serve(c *cluster.Cluster, e *engine.Engine) {
 // RelayedConns returns the number of connections that this member relays for others.
 func (r *Relays) RelayedConns() int { return int(r.links.Load()) }
 
-// Finish waits until the other members have closed their links, or until the deadline.
+// Finish waits until the other members have closed all connections that this member relays for them, or until the
+// deadline.
 func (r *Relays) Finish(ctx context.Context, deadline time.Time) {
 	for r.links.Load() > 0 && ctx.Err() == nil && time.Now().Before(deadline) {
 		tasks.Pause(ctx, finishPoll)

@@ -31,7 +31,7 @@ type Relays struct {
 	updating  sync.Mutex   // updating serializes updates, since two generations overlap during a reload.
 }
 
-// New returns relays that know no peer and no service.
+// New returns an empty [Relays].
 func New() *Relays { return &Relays{wakeup: make(chan struct{}, 1)} }
 
 // HandleEvent schedules an update of the other members' offers after a cluster event. It does not block.
@@ -41,7 +41,8 @@ func (r *Relays) HandleEvent(e cluster.Event) {
 	}
 }
 
-// ReadOffers reads the offers of the other members, for the first clients of the process.
+// ReadOffers reads which backends the other members offer to relay to. It is called at startup, so that the first
+// clients can already be relayed.
 func (r *Relays) ReadOffers(c *cluster.Cluster) {
 	r.updating.Lock()
 	defer r.updating.Unlock()
@@ -127,7 +128,7 @@ func (s *Service) Routes(b *upstream.Backend) []upstream.Route {
 	return s.directory.routes(s.keys[b.Index], s.tlsTimeouts[b.Index])
 }
 
-// reachable lists the endpoints to which this member connects for others.
+// reachable returns the backend endpoints to which this member can relay connections for other members.
 func (s *Service) reachable() []*upstream.Endpoint {
 	if s.Withdrawn.Load() {
 		return nil
@@ -138,7 +139,8 @@ func (s *Service) reachable() []*upstream.Endpoint {
 // Activate makes these services handle new relay requests.
 func (all *Services) Activate() { all.relays.active.Store(all) }
 
-// Offer returns the offer for a new advert of this member.
+// Offer returns the encoded list of backend addresses to which this member can relay, for its next advertisement to the
+// cluster.
 func (all *Services) Offer() []byte {
 	b := all.encodeOffer()
 	all.offered.Store(&b)
@@ -193,7 +195,8 @@ func (all *Services) Run(ctx context.Context, c *cluster.Cluster, republish func
 	}
 }
 
-// update reads the offers of the peers, and returns the cluster ports of those that relay clients of this member.
+// update rereads which backends the other members can relay to. It returns the cluster addresses of the members that
+// currently relay for this one.
 func (all *Services) update(c *cluster.Cluster) (carriers []netip.AddrPort) {
 	all.relays.updating.Lock()
 	defer all.relays.updating.Unlock()

@@ -42,7 +42,7 @@ func keyOf(c *conf.Service, connect conf.URI) key {
 	return key(sum[:12])
 }
 
-// An offer lists the addresses to which a member connects for others.
+// An offer lists, for each backend, the addresses to which a member can relay connections for other members.
 type offer map[key][]netip.AddrPort
 
 // has reports whether the member has the backend, even if it cannot reach it.
@@ -104,7 +104,7 @@ func decodeStop(b []byte) (s stop, err error) {
 	return s, err
 }
 
-// A request asks a peer for a connection.
+// A request asks another member to open a relayed connection to a backend.
 type request struct {
 	key    key
 	addr   netip.AddrPort
@@ -117,7 +117,7 @@ func (r *request) encode() []byte {
 	return b
 }
 
-// decode reports false if b is only the beginning of a request. Nothing may follow the request.
+// decode parses b into r. complete is false if b holds only part of a request. Trailing bytes are an error.
 func (r *request) decode(b []byte) (complete bool, err error) {
 	if len(b) < lengthBytes {
 		return false, nil

@@ -25,7 +25,7 @@ func (b Blocked) IsDenied() bool {
 	return b.Port < privilegedPorts && strings.Contains(b.Fault, syscall.EACCES.Error())
 }
 
-// privilegedPorts is the first port that any user may open.
+// privilegedPorts is the number of privileged ports, and so the lowest port that any user may bind.
 const privilegedPorts = 1024
 
 // Blocked returns the planned addresses that cannot be bound. It binds each one, and releases it at once.

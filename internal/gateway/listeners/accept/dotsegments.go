@@ -14,8 +14,9 @@ type acceptPaths map[string]string
 
 func (a acceptPaths) add(path string) { a[path] = string(AppendLoosest(nil, []byte(path))) }
 
-// confines implements [resolve.Routes].Confines. Dot segments can turn a path into any path below its fixed prefix. So
-// that prefix must lie within the route own, and no other route may cover anything below the prefix.
+// confines implements [resolve.Routes].Confines. It reports whether a path stays within the route own however its dot
+// segments are resolved. They can lead anywhere below the path's fixed prefix, so that prefix must lie within own, and
+// no other route may match anything below it.
 func (p *port) confines(own *front.Route, authority, path []byte) bool {
 	prefix, ok := http1.FixedPrefix(path)
 	if !ok || !below(prefix, strings.TrimSuffix(own.Path, "/")) {

@@ -52,7 +52,8 @@ func ListenerFor(ls *Listeners, u conf.URI) (best *DryListener) {
 		}
 		isDirect := ip.IsValid() && k == direct && p == k.portOf(netip.AddrPortFrom(local, 0))
 		hasHost := slices.ContainsFunc(accepts, func(x placed) bool { return x.accept.URI.Authority() == u.Authority() })
-		// NAT cannot connect a loopback address with another address.
+		// Skip the listener if only one of the two addresses is loopback, since NAT could not lead from one to the
+		// other.
 		if ip.IsValid() && !isDirect && !hasHost && (ip.IsLoopback() || l.Addr.Addr().IsLoopback()) {
 			return
 		}

@@ -64,7 +64,8 @@ func (p *port) clientOf(t session.Transport, r *http1.Request) session.Transport
 	}
 	client, certain := p.proxies.client(peer, login.ValuesOf(r))
 	hasStaleVoucher := c.Addr.IsValid() && !trusted
-	// With the member's or proxy's address, a client could evade the allow and deny lists.
+	// Treat the client's address as unknown. Falling back to the address of the member or proxy would let the client
+	// evade the allow and deny lists.
 	if hasStaleVoucher || !certain && p.filtersAddresses {
 		client = netip.AddrPortFrom(clientlimit.UnknownAddr, 0)
 	}
@@ -105,7 +106,7 @@ func (n proxies) client(peer netip.AddrPort, header func(name string) []string) 
 	case strings.Join(standard, "") == "", common != nil && (inStandard == omitted || inStandard == withheld):
 		return a, inCommon == named
 	case common == nil:
-		return b, inStandard == named || inStandard == omitted && b == peer // the same as without any header
+		return b, inStandard == named || inStandard == omitted && b == peer // a Forwarded header without "for" counts as no header
 	case a.Addr() != b.Addr():
 		return peer, false
 	}
@@ -153,7 +154,7 @@ func readForwarded(list []byte) (rest []byte, addr netip.AddrPort, f finding) {
 	addr, ok := parseNode(node)
 	switch name, _, _ := strings.Cut(node, ":"); {
 	case count == 0 && bytes.Contains(bytes.ToLower(rest), []byte("for=")):
-		// No trusted proxy vouches for the earlier entries.
+		// The proxy has hidden its peer's address, so the entries before this one cannot be trusted.
 		return rest, addr, withheld
 	case count == 0:
 		return rest, addr, omitted

@@ -64,7 +64,7 @@ func NewIndex(cfg *conf.Config) *Index {
 	x := &Index{cfg: cfg, neighbors: make(map[hostPort]*pathTable[neighbor]), secure: make(map[siblingKey]*conf.Accept)}
 	x.responses = defaultResponses(cfg.Responses)
 	for _, s := range cfg.Services {
-		for _, a := range slices.Backward(s.Accepts) { // the first sibling wins
+		for _, a := range slices.Backward(s.Accepts) { // iterate backward, so that the first of several equivalent https accepts wins
 			x.addNeighbor(a.URI)
 			x.byLoosest = append(x.byLoosest, looseAccept{a, string(AppendLoosest(nil, []byte(a.URI.Path)))})
 			if len(s.Accepts) > 1 && a.URI.Secure() && !a.URI.Anywhere() && !a.URI.IsWildcard() {

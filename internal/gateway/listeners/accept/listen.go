@@ -130,7 +130,7 @@ func (ls *Listeners) openOn(k *socket) func(accepted) engine.Handler {
 func (ls *Listeners) openStream(k *socket, c accepted) engine.Handler {
 	w, client := ls.Workers[c.Loop().Index()], c
 	if trusted := proxies(k.owner.AcceptOptions.TrustedProxies); k.raw.Authenticator != nil && trusted.trust(c.RemoteAddr().Addr()) {
-		client = forwarded{accepted: c, client: c.RemoteAddr()} // a proxy's certificate does not log its client in
+		client = forwarded{accepted: c, client: c.RemoteAddr()} // hide the proxy's certificate, so that it cannot authenticate the client
 	}
 	req, claim, why := w.AdmitStream(client, k.raw)
 	switch {

@@ -17,7 +17,7 @@ const relayedHeadBytes = 1 << 20
 // RelayHandler returns the handler for the connections on which other members relay resume requests. They use TLS with
 // config, and arrive at the cluster port, so they do not depend on any generation's sockets.
 func (ls *Listeners) RelayHandler(config *tls.Config) func(net.Conn) {
-	// The TLS configuration admits only members.
+	// Trust every address as a proxy, because the TLS configuration admits only cluster members.
 	everywhere := proxies{netip.MustParsePrefix("0.0.0.0/0"), netip.MustParsePrefix("::/0")}
 	p := &port{vouchers: ls.Vouchers, proxies: everywhere}
 	p.FromMembers, p.Forwarded = true, p.clientOf

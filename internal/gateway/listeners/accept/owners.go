@@ -59,7 +59,7 @@ func backendsOf(c *conf.Service) (addrs []string) {
 	return slices.Compact(addrs)
 }
 
-// A claimant is a binding that may own the requests of other routes.
+// A claimant is an accept whose access rules may also apply to requests that other routes serve.
 type claimant struct {
 	binding
 	depth int // the number of segments in its path
@@ -96,7 +96,8 @@ func depthOf(path []byte) int {
 	return bytes.Count(AppendLoosest(buf[:0], path), []byte{'/'})
 }
 
-// An ownerSearch collects the owners of one path.
+// An ownerSearch finds the owners of one request path: the other accepts whose rules also apply to it, because a
+// backend might interpret the path as one of theirs.
 type ownerSearch struct {
 	*routes
 	owners    []*front.Route
@@ -226,7 +227,8 @@ func (s *ownerSearch) searchBelow(h *host, literal *front.Route) (ok bool) {
 		if !isKept && outer != nil && !s.add(outer) {
 			return false
 		}
-		// For a server that drops the parameter, /chat;x/y belongs to /chat/, to which /chat is no exception.
+		// A server that drops path parameters reads /chat;x/y as /chat/y. The rules of /chat/ then apply, even though
+		// the router has matched /chat.
 		if !isKept || bytes.ContainsAny(s.path[len(literal.Path):], `/\%`) {
 			literal = outer
 		}
@@ -281,7 +283,8 @@ func (s *ownerSearch) isClaimedBy(c *claimant, literal *front.Route, rest []byte
 	case literal == nil:
 		return true
 	case matches(c.path, []byte(literal.Path)):
-		// literal is an explicit exception below c, but /chat still owns the WebSockets of /chat/.
+		// literal lies below c and overrides its rules, except that a WebSocket accept /chat still governs the
+		// WebSockets of an HTTP accept /chat/.
 		return c.kind == resolve.KindWebSocket && literal.Handler != nil && len(literal.Path) == len(c.path)+len("/") && depthOf(rest) == 0
 	case string(s.path) == literal.Path && strings.TrimSuffix(c.path, "/") == literal.Path:
 		// A request for exactly /chat does not belong to /chat/.

@@ -7,7 +7,8 @@ import (
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 )
 
-// A PathSegment is a part of a decoded path between two characters that some server takes for a slash.
+// A PathSegment describes one segment of a decoded URL path. Segments are delimited by any character that some server
+// treats as a slash.
 type PathSegment struct {
 	hasParameter bool
 	EndsPath     bool // some servers end the path here; for the others, the name matches no accept URI
@@ -76,7 +77,7 @@ func AppendLoosest(dst, path []byte) []byte {
 	return dst
 }
 
-// trimName cuts off what Windows ignores at the end of a name.
+// trimName removes the trailing characters that Windows ignores in a file name.
 func trimName(b []byte) []byte {
 	for len(b) > 0 && (b[len(b)-1] == '.' || b[len(b)-1] == ' ') {
 		b = b[:len(b)-1]

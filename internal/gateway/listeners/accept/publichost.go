@@ -210,7 +210,8 @@ func (t *routes) appendOwnersAt(dst []*front.Route, own *front.Route, host, path
 	if urls := t.urlsOf[own]; urls != nil && isCovered && (!isBeside(path, own) || !s.servesSiteAbove(nil)) {
 		name := http1.TrimPort(host)
 		balancers, s.lowestRank = urls.match(name, own.Path, true)
-		// A wildcard also matches the hosts of other websites, and any client can claim to be relayed.
+		// Ignore balancers with a wildcard host unless the request is known to be relayed, or they are open to any
+		// client anyway. A wildcard also matches other websites, and any client can claim to be relayed.
 		if role != resolve.HostRelayed && slices.ContainsFunc(balancers, func(b *front.Route) bool { return !s.isOpenAt(b.Path, rest) }) {
 			balancers, s.lowestRank = urls.match(name, own.Path, false)
 		}

@@ -16,14 +16,14 @@ func (x *Index) DefaultResponses() *front.OwnResponses { return x.responses }
 // SetResponses gives r, a route of s, its response headers and error pages. r.Admin must have been set.
 func (x *Index) SetResponses(r *front.Route, s *conf.Service) {
 	regular, always := x.cfg.ResponseHeaders(s)
-	if r.Admin { // a website's script or cache policy would break or weaken the Command Center's
+	if r.Admin { // a website's script or cache policy headers would break or weaken the Command Center
 		applies := func(name string) bool {
 			return strings.EqualFold(name, "Strict-Transport-Security") || s.Directory.Response.Mentions(name)
 		}
 		regular, always = regular.Only(applies), always.Only(applies)
 	}
 	r.Response, r.HandlerResponse = EditOf(regular), EditOf(regular)
-	if s.Proxy != nil || s.HTTPProxy != nil { // their handlers generate errors, or pass responses on unchanged
+	if s.Proxy != nil || s.HTTPProxy != nil { // a proxy's handler emits only errors and backend responses, which get only the "always" headers
 		r.HandlerResponse = EditOf(always)
 	}
 	r.NoServer = r.NoServer || s.HTTPProxy == nil && r.Response.Drops([]byte("Server")) || r.HandlerResponse.Drops([]byte("Server"))

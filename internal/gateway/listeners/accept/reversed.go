@@ -43,8 +43,8 @@ func NewInlet(ls *Listeners, addr netip.AddrPort, monitor HealthMonitor) *Inlet 
 	return in
 }
 
-// Ready reports whether a new client would be served: the gateway has room, and a service of the name is open and has a
-// healthy backend.
+// Ready reports whether a new client from the reverse tunnel would be served: the gateway has capacity, and a service
+// with the tunnel's name accepts clients and has a healthy backend.
 func (in *Inlet) Ready() bool {
 	return !in.ls.Full() && slices.ContainsFunc(in.routes, func(r inletRoute) bool { return !r.Unbound.Load() && !r.Draining.Load() && r.isHealthy() })
 }
@@ -65,7 +65,8 @@ func SocketOf(t session.Transport) session.Transport {
 	return t
 }
 
-// Carry makes x the carrier of the socketless conn that had this fd in the old process.
+// Carry attaches x, a restored stream of a reverse tunnel, to the saved connection that it carries. That connection has
+// no socket, and fd is the number that it had in the old process.
 func (p *Passage) Carry(fd int, x *engine.Carried) {
 	if p.numbers == nil {
 		p.numbers = make(map[int]int)
@@ -103,7 +104,7 @@ func (p *Passage) saveSpliced(c, socket *engine.Conn) {
 	}
 }
 
-// restoreSpliced restores what saveSpliced has saved.
+// restoreSpliced restores the pairs of spliced connections that saveSpliced has saved for a binary upgrade.
 func (p *Passage) restoreSpliced() {
 	for i := range p.Streams {
 		if other := p.Streams[i].Joined - 1; other >= 0 && other < len(p.Streams) {

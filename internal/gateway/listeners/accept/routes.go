@@ -17,7 +17,7 @@ type routes struct {
 	wildcards map[string]*host // by the authority that follows "*."
 	inOrder   []*host          // the hosts in named, in configuration order, for requests without a host
 
-	// The following fields are used by owners.go.
+	// The following fields serve to find the other accepts whose rules apply to a request; see owners.go.
 	byName                                         map[string][]*host              // named and others, without the port
 	byDomain                                       map[string][]*host              // wildcards, without the port
 	behind                                         map[*front.Route][]*front.Route // by balancer; see routesBehind

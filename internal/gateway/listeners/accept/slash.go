@@ -16,8 +16,8 @@ type rootServer interface {
 	ServesRoot(method []byte) bool
 }
 
-// ServesRoot returns [front.Route].ServesRoot for r, the route of a. The last argument is the HTTP handler of r, or
-// nil.
+// ServesRoot returns the function for [front.Route].ServesRoot, which reports whether r, the route of a, serves
+// anything at its exact accept path. handler is the HTTP handler of r, or nil.
 func ServesRoot(r *front.Route, c *conf.Service, a *conf.Accept, handler loophttp.Handler) func(method []byte) bool {
 	if s, ok := handler.(rootServer); ok {
 		return s.ServesRoot

@@ -146,8 +146,8 @@ func (s *Switchover) Switch() {
 	}
 }
 
-// successorOf returns the [front.Port.Successor] function of p. It finds no successor for a connection if the new port
-// would have required a different TLS handshake.
+// successorOf returns the [front.Port.Successor] function of p, which finds the port that serves an existing connection
+// after a reload. The function returns nil if the new port would have required a different TLS handshake.
 func (l *sharedState) successorOf(old *socket, p *port) func(session.Transport) *front.Port {
 	addr, tls, secure, certified := old.addr, p.tls, p.Secure, old.requiresCertificate()
 	return func(t session.Transport) *front.Port {

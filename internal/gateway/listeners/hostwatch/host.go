@@ -13,8 +13,8 @@ import (
 	"github.com/kzfast/kzfast/internal/util/resolver"
 )
 
-// dnsLag is how long after a network change host names are resolved again at each poll. DNS often learns of a new
-// address later than the host.
+// dnsLag is how long host names keep being resolved at every poll after a network change, because DNS records often lag
+// behind the host's new address.
 const dnsLag = time.Minute
 
 // A host holds the host's network state as of the last poll. It is a [conf.Resolver] that does not wait for slow name

@@ -49,7 +49,7 @@ type Watcher struct {
 	configured chan *Gateway
 	troubles   atomic.Pointer[[]api.Trouble]
 
-	// Owned by Run.
+	// Only the goroutine of Run uses the following fields.
 	host       host
 	joinError  string    // the error of the latest Rejoin
 	drift      string    // describes what a reload would change
@@ -155,7 +155,7 @@ func (w *Watcher) follow(g *Gateway) {
 	w.troubles.Store(&list)
 }
 
-// isRetryDue reports whether the reload for the present drift has failed, and its backoff has passed.
+// isRetryDue reports whether the reload for the current network change has failed, and it is time to retry.
 func (w *Watcher) isRetryDue(g *Gateway) bool {
 	return g.Reloaded.Before(w.reloadedAt) && time.Since(w.reloadedAt) >= retryGap+w.reloadedAt.Sub(w.driftSince)
 }

@@ -28,7 +28,8 @@ var clientLimitTexts = [clientlimit.NumOptions]struct{ reason, remedy string }{
 	clientlimit.ByteRate:        {"the client sends too many bytes", "have the client send less, or raise kz:client.byte.rate"},
 }
 
-// explainLimit is like explain, for a per-client limit.
+// explainLimit returns why the per-client limit o has refused a client, how to admit it, and where the limit is
+// configured.
 func (r *OfAccept) explainLimit(o clientlimit.Option) (text, remedy string, at conf.Pos) {
 	t := &clientLimitTexts[o]
 	return t.reason + " (" + o.String() + ")", t.remedy, r.Service.AcceptOptions.Clients.Places[o.String()]

@@ -14,7 +14,8 @@ func New(o Options) (*Balancers, error) {
 	l := &Balancers{Options: o, cookies: make(map[string]*balance.Affinity), bound: make(map[string]*balance.Affinity)}
 	for _, s := range o.Config.Services {
 		if s.Broadcast != nil && s.Broadcast.Resume > 0 {
-			// A new member knows its first event IDs after 4 times the skew. 6 adds a margin.
+			// A member that has just joined needs 4 times kz:resume.skew to learn its first event IDs. The factor 6
+			// adds a margin.
 			l.known = max(l.known, 6*s.Broadcast.ResumeSkew)
 		}
 		if s.Type != "balancer" || s.Balancer.Affinity == balance.NoAffinity {

@@ -14,7 +14,8 @@ type facts struct {
 	query   balance.Query // query has the class, policy and affinity, and the members that the client has tried.
 	kind    front.ClientKind
 	follows bool // The client follows redirects, and reconnects to the balancer after a disconnect.
-	// The client also accepts a 101 instead of a redirect, and the redirect would not change the scheme.
+	// optional is set if the redirect may be skipped: the client also accepts a 101 response, and the redirect would
+	// not change the scheme.
 	optional   bool
 	canRetry   bool     // The client is migrating and still has its old connection, so it can be refused safely.
 	innerLogin bool     // The client logs in inside the WebSocket, which works with a redirect but not with a relay.
@@ -76,7 +77,8 @@ func decide[T table](f *facts, targets T) decision {
 	redirects, why := f.redirects()
 	switch {
 	case f.relayed && !redirects:
-		// A target's host name has led the relay to a balancer. If we refuse, the relaying member tries another target.
+		// Another member has relayed this client to a target whose host name leads to a balancer. Serve the client here
+		// or refuse it; after a refusal, the relaying member tries another target.
 		q := f.query
 		q.Affinity = balance.NoAffinity
 		return serveOrRefuse(f, q, targets, reasonRelayed)

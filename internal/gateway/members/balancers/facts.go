@@ -10,7 +10,7 @@ import (
 	"github.com/kzfast/kzfast/wsproto/wsx"
 )
 
-// facts gathers the input of [decide].
+// facts collects what [decide] needs to know about the client, the service and this member.
 func (b *balancer) facts(sq *front.Query, now time.Time) facts {
 	r, secure := sq.Request, b.secure.Or(sq.Secure)
 	prefs := front.ParseRedirectPreferences(r)
@@ -27,7 +27,7 @@ func (b *balancer) facts(sq *front.Query, now time.Time) facts {
 	f.query.IsMoving = prefs.IsMoving
 	f.canRetry = f.query.IsMoving && b.policy == balance.Local
 	f.optional = f.follows && sq.Client == front.ClientPlain && b.class == balance.WS && secure == sq.Secure && prefs.IsOptional
-	// Full reads every loop's counters, so skip it for a mandatory redirect.
+	// Checking whether the member is full reads every loop's counters, so skip it if the client is redirected anyway.
 	if redirects, _ := f.redirects(); !redirects || f.optional {
 		f.full = b.all.Full()
 		f.overLimit = f.full && b.all.OverLimit()

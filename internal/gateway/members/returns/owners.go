@@ -57,7 +57,8 @@ func (o *Owners) Find(instance uint64) front.OwnerState {
 	if _, ok := m.cluster.FindInstance(instance, silenceTolerance); ok {
 		return front.OwnerOnline
 	}
-	// A member that has joined any other knows them all.
+	// Shortly after its start, a member without peers may just not have joined the cluster yet. Once it knows one peer,
+	// it knows them all.
 	if time.Now().Before(m.settled) && len(m.cluster.Members()) == 1 {
 		return front.OwnerUnknown
 	}

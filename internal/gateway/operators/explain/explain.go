@@ -48,7 +48,8 @@ type run struct {
 	isStopped bool           // a rule has refused the request, or cannot be decided in a dry run
 }
 
-// defaultClient is on no private network, so that a rule for those does not admit it by accident (RFC 5737).
+// defaultClient is the client address used if the inquiry names none. It is a documentation address (RFC 5737), so a
+// rule that allows private networks does not admit it by accident.
 var defaultClient = netip.MustParseAddr("203.0.113.1")
 
 // Request explains q. It is safe for any goroutine. If q is invalid, the error is an [*api.Problem].
@@ -87,7 +88,7 @@ func (r *run) requireCertificate(c *conf.Service) {
 		Listener: e.Listener, Request: e.Request, Client: e.Client, Accepts: e.Accepts, MoreAccepts: e.MoreAccepts,
 		Rules: []api.RuleResult{{Rule: "certificate", Service: c.Name, Config: r.positionOf(c, "ssl.verify-client"), Result: "refused"}},
 	}
-	if cmp.Or(r.winners...) == nil { // a certificate would not help
+	if cmp.Or(r.winners...) == nil { // no route matches, so report that instead of the missing certificate
 		r.e.Outcome, r.e.Reason, r.e.Remedy = e.Outcome, e.Reason, e.Remedy
 	}
 }

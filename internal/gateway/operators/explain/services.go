@@ -19,7 +19,7 @@ import (
 	"github.com/kzfast/kzfast/internal/util/secrets"
 )
 
-// The side-effect-free methods that each kind of service offers for a dry run.
+// These interfaces describe the side-effect-free methods that each kind of service offers for a dry run.
 type (
 	balancer interface {
 		Preview(*front.Query, *front.Decision) api.Choice

@@ -84,7 +84,7 @@ func (k *watcher) awaitRecovery() bool {
 	}
 }
 
-// open makes sure that the socket is in place. It is no error if another gateway has it.
+// open makes sure that the admin socket exists. It returns nil if another gateway is listening at the path.
 func (k *watcher) open() error {
 	opened, err := k.listen()
 	wasTaken := k.taken
@@ -117,8 +117,9 @@ func (k *watcher) listen() (opened bool, err error) {
 	return err == nil && (opened || reopened), err
 }
 
-// logTaken reports that another gateway has the socket. The default path derives from the configuration's, so members
-// that run one file on one machine share it. With a key, they pass commands on to each other.
+// logTaken logs that another gateway is listening at the admin socket's path. The default path derives from the
+// configuration file's path, so members that run the same file on one machine share it. With a cluster key, they
+// forward commands to each other.
 func (k *watcher) logTaken() {
 	level, remedy := slog.LevelInfo, "none if another member runs this file: commands go to that one, and reach this one with --member"
 	if c := k.Config.Cluster; c == nil || k.Config.Gateway.Operators.Socket != "" {

@@ -41,7 +41,8 @@ func (r *Reporter) Eventf(event, format string, args ...any) {
 	r.Log.Info(fmt.Sprintf(format, args...), "event", event)
 }
 
-// Bound logs that a balanced service of a member is "bound" or "unbound". KAAZING Gateway says so once for each balance URI.
+// Bound logs that a balanced service of a member is "bound" or "unbound". Like KAAZING Gateway, it writes one line for
+// each balance URI.
 func (r *Reporter) Bound(member string, s *conf.Service, state string) {
 	if r.Plain.Load() && len(s.Balances) > 0 {
 		r.Log.Info("service "+state, "event", "service."+state, "service", s.Name)
@@ -52,7 +53,7 @@ func (r *Reporter) Bound(member string, s *conf.Service, state string) {
 	}
 }
 
-// Debugf is like Say, at debug level.
+// Debugf is like [Reporter.Infof], but logs at debug level.
 func (r *Reporter) Debugf(format string, args ...any) {
 	if !r.Plain.Load() && r.Log.Enabled(context.Background(), slog.LevelDebug) {
 		r.Log.Debug(fmt.Sprintf(format, args...))

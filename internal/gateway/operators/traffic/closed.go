@@ -20,7 +20,7 @@ type inherited struct{ closed []api.ClosedSession }
 func (t *Traffic) SnapshotClosed() []api.ClosedSession {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 	defer cancel()
-	list, _ := t.Closed(ctx) // an error is not worth failing the upgrade
+	list, _ := t.Closed(ctx) // ignore the error: losing this list is no reason to fail the upgrade
 	return list
 }
 

@@ -16,7 +16,8 @@ type heartbeater interface {
 // small to make a session's tick counter wrap.
 const maxAdvance = 24 * time.Hour
 
-// Heartbeats keeps the heartbeats of one worker's sessions on real time. It belongs to the worker's loop.
+// Heartbeats keeps the heartbeats of one worker's sessions on schedule in wall-clock time after the process has been
+// paused. It may be used only on the worker's event loop.
 type Heartbeats struct {
 	Worker *session.Worker
 

@@ -21,8 +21,8 @@ func CheckResources(e *engine.Engine, next *dryrun.Plan) error {
 	return err
 }
 
-// reserveFiles reserves the extra descriptors that the new process needs. Without them, both the upgrade and its rollback
-// would fail. more is the number that this process has yet to open.
+// reserveFiles reserves the extra file descriptors that the new process needs, without which both the upgrade and its
+// rollback would fail. more is the number of descriptors that this process will still open before the exec.
 func reserveFiles(e *engine.Engine, more int) (release func(), err error) {
 	needed := upgradeFiles + upgradeFilesPerLoop*e.NumLoops() + more
 	release, ok := inherit.Reserve(needed)

@@ -45,7 +45,7 @@ func Restore(g Generation, o RestoreOptions, s *Snapshot) (result api.Reload, ok
 	each := func(fn func(*engine.Loop, *restoredLoop)) func(*engine.Loop) {
 		return func(l *engine.Loop) {
 			for i := l.Index(); i < len(loops); i += len(u.Listeners.Workers) {
-				// A panic is logged, and must not cost the other connections.
+				// Recover from a panic, which is logged, so that the other connections are still restored.
 				_ = u.Panics.Run("reload", func() error { fn(l, &loops[i]); return nil })
 			}
 		}

@@ -17,8 +17,7 @@ import (
 	"github.com/kzfast/kzfast/internal/util/panics"
 )
 
-// This file encodes and decodes the state that an upgrade passes from the old process to the new one. Package
-// upgrade decides what goes into it.
+// This file encodes and decodes the state that a binary upgrade passes from the old process to the new one.
 
 // A Snapshot is the decoded state that the old process passes to the new one in a binary upgrade: its connections,
 // sessions, listeners and counters.

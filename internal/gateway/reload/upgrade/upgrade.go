@@ -94,7 +94,7 @@ type upgrader struct {
 	sockets accept.Upgrade
 	version byte // version is the snapshot version to write. Zero means the latest.
 
-	// Earlier steps set these fields for later ones.
+	// The following fields are set by earlier steps of the upgrade, and read by later ones.
 	holdsClients      bool
 	overdue           map[uint32]bool // overdue has the IDs of the requests that finishRequests has given up on.
 	late              int             // late counts the HTTP/2 connections that outlasted finishRequests.
@@ -182,7 +182,7 @@ func (u *upgrader) pauseRequests(ctx context.Context) error {
 	return context.Cause(ctx)
 }
 
-// servesGRPC reports whether there are clients that speak nothing but HTTP/2.
+// servesGRPC reports whether the gateway serves gRPC, whose clients cannot fall back to HTTP/1.1.
 func (u *upgrader) servesGRPC() bool {
 	return slices.ContainsFunc(u.Config.Services, (*conf.Service).IsGRPC)
 }
