@@ -8,7 +8,8 @@ import (
 	"github.com/kzfast/kzfast/internal/admin/api"
 )
 
-// printBackends prints a row for each backend of the chosen services, and below a name, one for each of its addresses.
+// printBackends prints a row for each backend of the named services. A backend with a host name is followed by an
+// indented row for each of its addresses.
 func (t *talk) printBackends(l api.List[api.Service], names []string) error {
 	out := &table{titles: []string{"SERVICE", "BACKEND", "STATE", ">CONNECTIONS", ">SERVED", ">LATENCY", ">ERRORS", "MEMBER", "REASON"}}
 	services := slices.DeleteFunc(l.Items, func(s api.Service) bool { return !chosen(s.Name, names) })

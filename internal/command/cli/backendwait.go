@@ -15,12 +15,13 @@ const quietTime = time.Minute
 // A drainWait tracks a drained backend until it is no longer in use.
 type drainWait struct {
 	uri, service string
-	configured   bool   // uri is a configured backend, not one address, which is listed only while it has clients
+	configured   bool   // uri names a configured backend, rather than an address, which is listed only while it has clients
 	requests     uint64 // requests from sticky sessions at the last update
 	lastUsed     time.Time
 }
 
-// update returns the progress that l shows, and whether the wait is over.
+// update returns a progress message for the drain, given the current list of services, and reports whether the wait is
+// over.
 func (w *drainWait) update(l api.List[api.Service], now time.Time) (text string, done bool, err error) {
 	var (
 		listed, drained bool

@@ -9,10 +9,10 @@ import (
 	"github.com/kzfast/kzfast/internal/util/fileutil"
 )
 
-// maxBundleBytes bounds the file of --cacert.
+// maxBundleBytes is the maximum size of the CA file that --cacert names.
 const maxBundleBytes = 16 << 20
 
-// AddCACertFlag gives a command the flag --cacert, whose value is for [Trusting].
+// AddCACertFlag adds the flag --cacert to c. Pass its value to [Trusting].
 func AddCACertFlag(c *cobra.Command, file *string) {
 	c.Flags().StringVar(file, "cacert", "", "PEM `file` of the certificate authorities to trust instead of the system's")
 }

@@ -27,7 +27,7 @@ type PlannedLoad struct {
 
 func (l PlannedLoad) sockets() int64 { return l.Clients * l.Sockets() }
 
-// A HostLimits has the limits that are checked.
+// HostLimits holds the limits of this host that determine how many clients it can serve.
 type HostLimits struct {
 	Sysctl    fs.FS // Sysctl is laid out like /proc/sys.
 	OpenFiles int64 // OpenFiles is the hard limit on open files, or 0 if unknown.
@@ -78,7 +78,7 @@ const (
 // A Platform tells the operator where to apply a setting.
 type Platform string
 
-// The places are listed in the order in which their settings must be applied.
+// These are the places where an operator can raise a limit, in the order in which the settings must be applied.
 const (
 	Sysctl        Platform = "In /etc/sysctl.d/90-kzfast.conf, then run 'sysctl --system'"
 	Unit          Platform = "Under [Service] in 'systemctl edit kzfast', then restart the member"
@@ -86,7 +86,7 @@ const (
 	Configuration Platform = "In the <connect-options> of the service"
 )
 
-// Platforms lists all places in order.
+// Platforms returns every [Platform], in the order in which the settings must be applied.
 func Platforms() []Platform { return []Platform{Sysctl, Unit, Shell, Configuration} }
 
 // A CapacityResult is the outcome of one check.
@@ -112,7 +112,7 @@ func (h HostLimits) Check(l PlannedLoad) []CapacityResult {
 	}
 }
 
-// numbers returns the values of a sysctl; nil unless it exists and has n of them.
+// numbers returns the values of the named sysctl, or nil unless it exists and has exactly n numeric values.
 func (h HostLimits) numbers(name string, n int) (values []int64) {
 	text, _ := fs.ReadFile(h.Sysctl, strings.ReplaceAll(name, ".", "/"))
 	for word := range strings.FieldsSeq(string(text)) {

@@ -7,7 +7,8 @@ import (
 	"syscall"
 )
 
-// openFilesLimit returns the hard limit, to which a Go program raises its own.
+// openFilesLimit returns the hard limit on open files, since a Go program raises its soft limit to that value at
+// startup.
 func openFilesLimit() int64 {
 	var limit syscall.Rlimit
 	if err := syscall.Getrlimit(syscall.RLIMIT_NOFILE, &limit); err != nil {

@@ -13,7 +13,7 @@ import (
 
 // An inventory is a member's state before a binary upgrade, for checking afterwards that nothing was lost.
 type inventory struct {
-	members  []api.Member // members that it has a link to
+	members  []api.Member // the other members to which this member has a link
 	services map[string]sessionCounts
 	open     int // number of open sessions
 	last     int // ID of the newest session
@@ -71,7 +71,7 @@ func (t *talk) checkNoneLost(before *inventory, v api.Reload) error {
 		case err == nil:
 			err = fmt.Errorf("%s of %d missing", count(lost, "session"), before.open)
 		}
-		if attempt == mostFaults { // retried because a slow loop is missing from the counts
+		if attempt == mostFaults { // the check is retried because the counts omit any event loop that responds too slowly
 			return err
 		}
 		time.Sleep(watchPause)
@@ -99,7 +99,7 @@ func (t *talk) lost(before *inventory, v api.Reload) (int, error) {
 			lost -= int(is.ended - was.ended)
 		}
 	}
-	return max(lost, v.Closed[api.NotTakenOver]), err // the member counts sessions that were not taken over as ended
+	return max(lost, v.Closed[api.NotTakenOver]), err // sessions that were not taken over count as ended above, so include them here
 }
 
 // unlinkedMembers returns the members that accept connections but have no link to this one, except those that left or are paused.

@@ -20,7 +20,7 @@ func noteMember(t *talk, member string) {
 	if member != "" || t.json || t.where.url != "" || t.where.socket != "" {
 		return
 	}
-	// With member=self, no other member is waited for.
+	// The parameter member=self avoids waiting for the other members.
 	c, err := get[api.Cluster](t.gateway, "cluster", url.Values{"member": {"self"}})
 	if err != nil || len(c.Members) == 0 {
 		return // the command will report the error itself
@@ -50,7 +50,8 @@ func isAmbiguous(t *talk, self api.Member, hasPeers bool) bool {
 	})
 }
 
-// sharesConfig reports whether another member on the host of self runs the same file. Either may then have the socket.
+// sharesConfig reports whether another member on the same host as self uses the same configuration file. If so, either
+// of them may own the admin socket.
 func (g *gateway) sharesConfig(self api.Member) bool {
 	ctx, cancel := context.WithTimeout(g.ctx, noteTimeout)
 	defer cancel()

@@ -54,7 +54,7 @@ func newProfile(o Options, kind profiles.Kind) *cobra.Command {
 	c.Use += " [flags] [-- pprof flags]"
 	c.Long = c.Short + ".\nThe command prints the top entries, saves the profile, or serves its flame graph.\n" +
 		"Flags after -- go to pprof, such as -cum, -traces, -focus=REGEXP or -diff_base=FILE."
-	c.Args = nil // validate tells pprof's flags from stray arguments
+	c.Args = nil // accept any arguments here; validate separates pprof's flags from stray arguments
 	c.memberFlag(&p.member, "profile this `member`, or all; other members need kz:admin.pprof")
 	f.StringVar(&p.file, "output", "", "save the profile to this `file` instead of printing it")
 	f.IntVar(&p.top, "top", 20, "`number` of entries to print; 0 for all")

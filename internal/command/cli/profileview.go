@@ -20,7 +20,8 @@ import (
 // view hands the profile to pprof, which prints a report or serves its web interface until the process ends.
 func (p *profileRequest) view(recorded *profile.Profile) error {
 	if _, err := os.UserConfigDir(); err != nil {
-		// The web interface does not start without a place to look for saved views, which a container may lack.
+		// pprof's web interface does not start without a home directory for its saved views, which a container may
+		// lack.
 		_ = os.Setenv("HOME", os.DevNull)
 	}
 	if err := driver.PProf(&driver.Options{Flagset: p.newPprofFlags(recordedSource), Fetch: fetcher{recorded}}); err != nil {
@@ -36,7 +37,8 @@ func (p *profileRequest) checkView() error {
 	}
 	flags := p.newPprofFlags()
 	flags.onlyParse = true
-	// pprof defines and parses its flags, then fails for lack of a source.
+	// Run pprof only so that it defines and parses its flags. It then fails because it has no profile, which is
+	// expected.
 	_ = driver.PProf(&driver.Options{Flagset: flags})
 	switch {
 	case errors.Is(flags.err, flag.ErrHelp):
@@ -92,8 +94,8 @@ func (p *profileRequest) viewFlags() []string {
 // recordedSource is pprof's name for the profile in memory.
 const recordedSource = "kzfast:profile"
 
-// A fetcher gives pprof the recorded profile, and the file of a -diff_base, whose member totals it labels as the base.
-// It leaves URLs and errors to pprof.
+// A fetcher supplies pprof with the recorded profile. It also loads the file of -diff_base, and labels its per-member
+// totals as the baseline. URLs and unreadable files are left to pprof.
 type fetcher struct{ recorded *profile.Profile }
 
 // Fetch implements [driver.Fetcher].
@@ -104,7 +106,7 @@ func (f fetcher) Fetch(source string, _, _ time.Duration) (*profile.Profile, str
 	return readBase(source), "", nil
 }
 
-// readBase returns nil unless file holds a profile.
+// readBase parses the baseline profile in file. It returns nil if the file does not hold a profile.
 func readBase(file string) *profile.Profile {
 	data, err := os.ReadFile(file)
 	if err != nil {
@@ -122,7 +124,8 @@ func readBase(file string) *profile.Profile {
 	return base
 }
 
-// pprofFlags is pprof's command line. Where pprof would start its interactive shell, it selects the top entries.
+// pprofFlags supplies pprof's command line. If the flags would start pprof's interactive shell, it requests a listing
+// of the top entries instead.
 type pprofFlags struct {
 	*flag.FlagSet
 	args []string

@@ -35,7 +35,7 @@ func (g *gateway) processID() (int, error) {
 	if err != nil {
 		return 0, err
 	}
-	if int(peer.Pid) == os.Getpid() { // gVisor names the caller instead of the peer
+	if int(peer.Pid) == os.Getpid() { // gVisor returns the caller's PID instead of the peer's
 		return reportedID(self.Process), nil
 	}
 	return int(peer.Pid), nil

@@ -116,7 +116,7 @@ func prefixed(separator, text string) string {
 func tunnelNames(g *gateway) (names []string) {
 	l, _ := get[api.List[api.Tunnel]](g, "tunnels", nil)
 	for _, v := range l.Items {
-		if len(v.Services) > 0 { // other names are untrusted input
+		if len(v.Services) > 0 { // a name that no service uses comes from a peer, and is untrusted
 			names = append(names, v.Name)
 		}
 	}

@@ -9,7 +9,7 @@ type change struct {
 	echoes  int64 // echoes lost before the change began
 }
 
-// A report tells the demo page about changes.
+// A report holds the statistics about reloads and restarts that the demo's web page displays.
 type report struct {
 	Reloads  int   `json:"reloads"` // total so far
 	Restarts int   `json:"restarts"`
@@ -30,7 +30,8 @@ func (s *show) changing() bool {
 	return s.reloading != nil || r != nil && !r.crashed
 }
 
-// changed prints and publishes the cost of a change, which the caller has already counted in the report.
+// changed prints the lost connections, lost echoes and longest pause of a completed reload or restart, and publishes
+// the report to the demo page. The caller has already counted the change in the report.
 func (s *show) changed(c change, pause time.Duration, failed bool) {
 	s.report.From, s.report.To = c.began.UnixMilli(), time.Now().UnixMilli()
 	s.report.Pause, s.report.Failed = pause.Milliseconds(), failed
@@ -38,7 +39,8 @@ func (s *show) changed(c change, pause time.Duration, failed bool) {
 	s.tellPage(reportFile, s.report)
 }
 
-// echoedSince reports whether the clients have received two echoes each, on average, since their total was echoes.
+// echoedSince reports whether the clients have received an average of two more echoes each since their total count was
+// echoes.
 func (s *show) echoedSince(echoes int64) bool {
 	return s.crowd.echoes.Load()-echoes >= int64(2*s.o.Clients)
 }

@@ -106,7 +106,7 @@ func (r *reloader) prepare(g *gateway.Gateway, dryRun bool, p *prepared) (err er
 	return configError(faultsOf(r.options.Config, reading, err))
 }
 
-// load reads a configuration, and returns its diagnostics as text. It returns nil for one with errors.
+// load reads a configuration, and returns it with its diagnostics as text. The configuration is nil if it has errors.
 func load(file string, o conf.Options) (*conf.Config, string) {
 	cfg, faults := check.Load(file, o)
 	diagnostics := faults.String()

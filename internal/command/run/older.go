@@ -58,11 +58,11 @@ func isFull(fd int) bool {
 	return err == nil && ready == 0
 }
 
-// checkOlderStart builds the configuration in this process, as a dry run does, and tests what an older release's
-// preflight skips.
+// checkOlderStart tests the startup steps that the preflight of a release up to 1.6.0 skips, before a downgrade to it.
+// For that it builds the configuration in this process, as a dry run does.
 func (r *reloader) checkOlderStart(ctx context.Context) error {
 	p := r.prepareWithin(ctx, true)
-	if errors.As(p.err, new(configError)) { // invalid by this release's rules, which may differ from the other's
+	if errors.As(p.err, new(configError)) { // the older release has its own rules, and may accept the configuration
 		return nil
 	}
 	if p.err != nil {

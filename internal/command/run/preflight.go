@@ -36,7 +36,7 @@ func (f configError) Error() string { return strings.TrimSpace(string(f)) }
 // process. With a [configError] error, the plan is returned too, and holds the files that were read. o are the options of
 // this process.
 func runPreflight(ctx context.Context, program string, o Options) (*dryrun.Plan, error) {
-	if err := resolver.Default.Export(); err != nil { // also for the upgrade that may follow
+	if err := resolver.Default.Export(); err != nil { // the upgrade that may follow relies on this export too
 		return nil, err
 	}
 	o.reenterWorkDir()
@@ -80,16 +80,18 @@ func checkDefaults(next *dryrun.Plan, o Options) error {
 	return check.Rollback(o.Config, o.Reading, next.Release)
 }
 
-// checkVariables fails if the program of next would ignore an environment variable that has an effect on this one.
+// checkVariables returns an error if the new binary would ignore an environment variable that affects the running
+// gateway.
 func checkVariables(next *dryrun.Plan, o Options) error {
-	if next.Release == o.Version { // a build between two releases may read the variables of the later one
+	if next.Release == o.Version { // skip the check: a development build may already read the next release's variables
 		return nil
 	}
 	o.Reading.Files = maps.Clone(next.Config)
 	return check.RollbackVariables(o.Config, o.Reading, o.Variables, next.Release)
 }
 
-// reasonIn returns the line of a program's error output that says why it failed: the first, or the one after its usage.
+// reasonIn returns the line of a program's error output that says why it failed: the first line, or the last if the
+// output begins with a usage message.
 func reasonIn(output []byte) string {
 	text := strings.TrimSpace(string(output))
 	if strings.HasPrefix(text, "Usage:") {
@@ -103,7 +105,7 @@ func reasonIn(output []byte) string {
 // plan to standard output as JSON.
 func Preflight(format int, o Options) error {
 	if err := formats.State.Known(byte(format)); err != nil {
-		// The caller reports only the first line.
+		// Keep the message on one line, because the parent process reports only the first.
 		lastWords(fmt.Sprintf("release %s cannot take over: %v; upgrade through an intermediate release, or drain the member and restart it with the new binary\n", o.Version, err))
 		return ErrReported
 	}

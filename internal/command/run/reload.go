@@ -158,7 +158,7 @@ func (r *reloader) serve(ctx context.Context) {
 	}
 }
 
-// refuseAll refuses the request that waits, if there is one, and all later ones.
+// refuseAll refuses any pending reload request and all later ones, because the gateway is shutting down.
 func (r *reloader) refuseAll() {
 	r.mu.Lock()
 	defer r.mu.Unlock()

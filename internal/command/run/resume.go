@@ -27,7 +27,7 @@ import (
 //
 // docs/reference/reloads.md has the rule, and TestReleasesStartSteps makes each step fail.
 func (r *reloader) resume(ctx context.Context, before *takeover.Received) error {
-	// Repeated, in case a reload was requested while signals were ignored.
+	// Notify the service manager again, in case it requested a reload while signals were ignored.
 	r.manager.notify(daemon.SdNotifyReloading, "reloading")
 	r.profiles.reopen(r.missing)
 	state, err := upgrade.Summarize(before.State, before.Returned, r.options.Version)

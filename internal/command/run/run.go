@@ -22,7 +22,7 @@ import (
 	"github.com/kzfast/kzfast/internal/util/runclock"
 )
 
-// Options is what a gateway takes from the command line.
+// Options holds the command-line settings of a gateway.
 type Options struct {
 	Config    string // path of the configuration file
 	Reading   conf.Options
@@ -46,7 +46,8 @@ type Options struct {
 // directory is gone, the process stays where it is.
 func (o *Options) reenterWorkDir() { _ = os.Chdir(o.workDir) }
 
-// locate decides which configuration o loads. inherited are the files of a snapshot, or nil.
+// locate determines which configuration to load, and stores it in o. inherited holds the configuration files that were
+// passed on in a binary upgrade, or is nil.
 func (o *Options) locate(inherited conf.Files) error {
 	name := ""
 	if inherited != nil {
@@ -55,7 +56,7 @@ func (o *Options) locate(inherited conf.Files) error {
 	switch {
 	case name == "" && o.Generate != nil:
 		return o.Generate(o)
-	case name != "" && !conf.IsStream(name): // a preflight process has its own name for a stream
+	case name != "" && !conf.IsStream(name): // keep o.Config for a stream, which a preflight process reads under another name
 		o.Config = name
 	}
 	return nil
@@ -157,7 +158,7 @@ func (r *reloader) launch(ctx context.Context) error {
 	return nil
 }
 
-// loadFirst loads the first configuration of the process, and saves what reloads need of it.
+// loadFirst loads the configuration at startup. It keeps the text for later reloads, in case it came from a stream.
 func (r *reloader) loadFirst() (*conf.Config, string) {
 	o := &r.options
 	cfg, diagnostics := load(o.Config, o.Reading)

@@ -98,7 +98,8 @@ func (p *profileServer) removeStale() {
 	}
 }
 
-// close stops serving, and removes the socket's file, which an exec would leave in the way of the next program.
+// close stops the server and removes its Unix socket file, which would otherwise prevent the new process of a binary
+// upgrade from listening.
 func (p *profileServer) close() {
 	if p == nil {
 		return
@@ -117,7 +118,7 @@ func (p *profileServer) close() {
 	p.server, p.listener = nil, nil
 }
 
-// checkReopen fails if open would fail after close.
+// checkReopen returns an error if the server could not listen on its address again after close.
 func (p *profileServer) checkReopen() error {
 	if p == nil {
 		return nil

@@ -9,7 +9,8 @@ import (
 	"github.com/kzfast/kzfast/conf"
 )
 
-// hasBackend reports whether any backend fits. The login pages do not count, since they get none of the backends' options.
+// hasBackend reports whether fits returns true for any backend. It skips the server of the login pages, to which
+// backend options do not apply.
 func (p *Plan) hasBackend(fits func(backEnd) bool) bool {
 	return slices.ContainsFunc(p.routes, func(b backEnd) bool { return !b.IsLogin && fits(b) })
 }
@@ -44,7 +45,7 @@ func (p *Plan) HealthCheck() string {
 	return p.healthCheck
 }
 
-// SetCompression sets whether the responses of HTTP backends are compressed. Files always are.
+// SetCompression sets whether the responses of HTTP backends are compressed. Static files are always compressed.
 func (p *Plan) SetCompression(on bool) error {
 	if on && !p.hasBackend(func(b backEnd) bool { return b.HTTP() && !b.GRPC() }) {
 		return errors.New("only HTTP responses are compressed; name an http:// backend with --behind")

@@ -14,7 +14,7 @@ import (
 	"github.com/kzfast/kzfast/internal/util/unixsock"
 )
 
-// A backEnd is what clients reach through the gateway.
+// A backEnd describes what serves the clients of one route: a server, a directory, or the echo service.
 type backEnd struct {
 	Name    string // Name is the name of the service.
 	Type    string
@@ -74,7 +74,8 @@ func (b backEnd) Recipe() string {
 // brokers maps the protocol of each known message broker to its default port.
 var brokers = map[string]string{"mqtt": "1883", "stomp": "61613", "amqp": "5672", "redis": "6379"}
 
-// parseBackEnd reads echo, the name of a broker's protocol, or a URI. A URI without a path takes that of the route.
+// parseBackEnd parses the user's description of a backend: "echo", the name of a broker protocol such as mqtt, or a
+// URI. A URI without a path gets the path of the route.
 func parseBackEnd(answer, route string) (b backEnd, err error) {
 	if word := strings.ToLower(answer); word == "echo" {
 		return backEnd{Name: "echo", Type: "echo", Path: "/echo"}, nil
@@ -135,7 +136,7 @@ func parseBackEnd(answer, route string) (b backEnd, err error) {
 	return b, err
 }
 
-// protocolAt guesses what a server speaks by its port.
+// protocolAt guesses a server's protocol from its port number.
 func protocolAt(port string) string {
 	for name, usual := range brokers {
 		if port == usual {

@@ -26,7 +26,7 @@ type certificate struct {
 // authority is the default ACME CA.
 var authority = acme.Options{Directory: conf.DefaultACME().Directory}
 
-// Secure reports whether any clients come over TLS.
+// Secure reports whether any client address uses TLS.
 func (p *Plan) Secure() bool { return len(p.secureHosts()) > 0 }
 
 // certifiedHost is the host after which a generated certificate is named.
@@ -167,7 +167,7 @@ func (p *Plan) MakeCertificate() (store, authority []byte, err error) {
 	return certs.Make(time.Now().AddDate(certs.DevelopmentYears, 0, 0), p.Certified()...)
 }
 
-// Fits returns an error unless the development certificate in file, from an earlier plan, covers the hosts of this one.
+// Fits returns an error unless the existing development certificate in file covers all hosts of p.
 func (p *Plan) Fits(file string) error {
 	store, err := certs.Open(certs.Options{File: file, Serving: true})
 	if err != nil {

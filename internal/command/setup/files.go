@@ -10,8 +10,8 @@ import (
 	"strings"
 )
 
-// Files sets a directory to serve at the paths that no backend takes. It ignores an empty name, and must be called
-// after Behind if there is a backend.
+// Files sets a directory to serve at all paths that are not routed to a backend. It ignores an empty name, and must be
+// called after Behind if there is a backend.
 func (p *Plan) Files(dir string) error {
 	if dir == "" {
 		return nil
@@ -40,8 +40,9 @@ func (b backEnd) DirectoryURI() string {
 	return u.String()
 }
 
-// CheckSecrets fails if a private key is among the files: one that was named, or one that will be stored in dir. The
-// gateway would refuse requests for that key, but not for the copies and earlier keys that are often kept beside it.
+// CheckSecrets returns an error if the served directory contains a private key: one that the user has named, or one
+// that will be stored in dir. The gateway would refuse requests for that key, but not for the copies and earlier keys
+// that are often kept beside it.
 func (p *Plan) CheckSecrets(dir string) error {
 	var secrets []string
 	for _, files := range p.certificate.Pairs {
@@ -65,7 +66,7 @@ func (p *Plan) serves(path string) bool {
 	return err == nil && (below == "." || !strings.Contains("/"+filepath.ToSlash(below), "/."))
 }
 
-// resolved returns the absolute path without symbolic links, as far as it exists.
+// resolved returns the absolute form of path, with symbolic links resolved if the path exists.
 func resolved(path string) string {
 	path, _ = filepath.Abs(path) // This fails only without a working directory, in which case Files has failed.
 	if target, err := filepath.EvalSymlinks(path); err == nil {

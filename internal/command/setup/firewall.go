@@ -46,7 +46,7 @@ func (p *Plan) InnerText() (string, error) {
 	return inner.fill(InnerFile)
 }
 
-// Meeting returns the tunnel endpoint that the inner gateway connects to.
+// Meeting returns the rendezvous URI, to which the inner gateway connects to open its reverse tunnel.
 func (p *Plan) Meeting() string {
 	f := p.front
 	f.Path = tunnelPath

@@ -75,7 +75,7 @@ func (p *Plan) SetForwardAuthPath(path string) error {
 	return p.setRoutes(append(p.routes, backEnd{Name: "login", Type: "http.proxy", Connect: pages.String(), Path: "/", Route: route, IsLogin: true}))
 }
 
-// coversLogin reports whether a backend below f would have the path of the login pages.
+// coversLogin reports whether an HTTP backend at the client address f would have the same path as the login pages.
 func (p *Plan) coversLogin(f front) bool {
 	return slices.ContainsFunc(p.routes, func(login backEnd) bool {
 		return login.IsLogin && p.hasBackend(func(b backEnd) bool { return b.HTTP() && f.pathOf(b) == f.pathOf(login) })

@@ -27,7 +27,7 @@ type FrontError struct{ error }
 
 func frontError(format string, args ...any) error { return &FrontError{fmt.Errorf(format, args...)} }
 
-// Usual returns the default address for clients.
+// Usual returns the default address for clients to connect to.
 func (p *Plan) Usual() string { return p.here(8000) }
 
 // here returns a localhost address at port, or at the next higher port that no backend uses.
@@ -56,7 +56,8 @@ func (p *Plan) Front(answer string) error {
 	return p.setFronts(fronts)
 }
 
-// splitFronts returns at least one item. A comma in a path separates only if a space or a scheme follows.
+// splitFronts splits a comma-separated list of client addresses, and returns at least one item. A comma within a URL
+// path is a separator only if a space or a scheme follows.
 func splitFronts(answer string) (list []string) {
 	inPath := false
 	for item := range strings.SplitSeq(answer, ",") {
@@ -80,7 +81,7 @@ func (f front) at(host string) front {
 	return f
 }
 
-// frontHosts returns the host of the front and its aliases.
+// frontHosts returns the host names of the current client address, the main one first.
 func (p *Plan) frontHosts() []string { return append([]string{p.front.Host}, p.aliases...) }
 
 func (p *Plan) parseFront(answer string) (f front, err error) {
@@ -158,7 +159,7 @@ func asciiHost(host string) string {
 	return strings.ToLower(host)
 }
 
-// anySubdomain begins a wildcard host.
+// anySubdomain is the prefix of a wildcard host, as in *.example.com.
 const anySubdomain = "*."
 
 // isPattern reports whether host is a wildcard such as *.example.com.

@@ -7,10 +7,11 @@ import (
 	"strings"
 )
 
-// setFronts takes all addresses that clients connect to.
+// setFronts sets the addresses that clients connect to, and chooses the main one.
 //
-// The main one names the admin socket, the services and a generated certificate, so it must be the same after an upgrade.
-// It is the first of several host names, as in release 1.3.0, and the last of any other list, as in 1.2.0.
+// The admin socket, the services and a generated certificate are named after the main address, so the choice must not
+// change between releases. If the addresses differ only in their host names, it is the first (as in release 1.3.0), and
+// otherwise the last (as in 1.2.0).
 func (p *Plan) setFronts(list []front) error {
 	main := list[0]
 	if slices.ContainsFunc(list, func(f front) bool { return !f.isAliasOf(main) }) {
@@ -52,17 +53,18 @@ func (p *Plan) checkPair(a, b front) error {
 	return nil
 }
 
-// sharePath reports whether a service below a would have the path of one below b.
+// sharePath reports whether a service at the client address a would have the same path as a service at b.
 func (p *Plan) sharePath(a, b front) bool {
 	return slices.ContainsFunc(p.routes, func(x backEnd) bool {
 		return slices.ContainsFunc(p.routes, func(y backEnd) bool { return !(x.IsLogin && y.IsLogin) && a.pathOf(x) == b.pathOf(y) })
 	})
 }
 
-// pathOf returns the path of a route without a final slash.
+// pathOf returns the URL path at which clients of f reach the backend b, without a trailing slash.
 func (f front) pathOf(b backEnd) string { return strings.TrimSuffix(f.below(b).Path, "/") }
 
-// below returns the address of a route. That of the login pages is absolute, because their server writes the links to them.
+// below returns the client address of the backend b: f with the route of b appended to its path. The route of the login
+// pages replaces the path instead, because the authentication server generates the links to them.
 func (f front) below(b backEnd) front {
 	switch {
 	case b.IsLogin:
@@ -73,14 +75,14 @@ func (f front) below(b backEnd) front {
 	return f
 }
 
-// selectGroup narrows p to the address first and its aliases.
+// selectGroup restricts p to the client address first, and the addresses that differ from it only in their host names.
 func (p *Plan) selectGroup(first front) {
 	p.front = first
 	p.aliases = p.hostsOf(func(f front) bool { return f != first && f.isAliasOf(first) })
 }
 
-// groups returns a plan for each set of aliases, the main one first. Each needs services of its own, because a service has one
-// bind for each scheme.
+// groups returns a plan for each group of client addresses that differ only in their host names, the main group first.
+// Each group needs its own services, because a service has only one bind address per scheme.
 func (p *Plan) groups() []*Plan {
 	list := []*Plan{p}
 	for _, f := range p.fronts {
@@ -93,7 +95,7 @@ func (p *Plan) groups() []*Plan {
 	return list
 }
 
-// hostsOf returns the distinct hosts of the fronts that match.
+// hostsOf returns the distinct hosts of the client addresses for which matches returns true.
 func (p *Plan) hostsOf(matches func(front) bool) (hosts []string) {
 	for _, f := range p.fronts {
 		if matches(f) && !slices.Contains(hosts, f.Host) {
@@ -111,7 +113,7 @@ func (p *Plan) socketHosts() []string {
 	return append(p.frontHosts(), p.hostsOf(func(f front) bool { return f.Port == p.front.Port })...)
 }
 
-// uniqueSuffix returns suffix, with a number if it is taken.
+// uniqueSuffix returns suffix, with a number appended if it is already in taken.
 func uniqueSuffix(taken map[string]bool, suffix string) string {
 	unique := suffix
 	for n := 2; taken[unique]; n++ {
@@ -120,15 +122,18 @@ func uniqueSuffix(taken map[string]bool, suffix string) string {
 	return unique
 }
 
-// SharesBind reports whether service-defaults can say where the members listen.
+// SharesBind reports whether all client addresses differ only in their host names, so that one bind option in
+// service-defaults covers all services.
 func (p *Plan) SharesBind() bool {
 	return !slices.ContainsFunc(p.fronts, func(f front) bool { return !f.isAliasOf(p.fronts[0]) })
 }
 
-// HasOwnBind reports whether a service has options for its socket.
+// HasOwnBind reports whether the current service needs its own bind options, instead of those in service-defaults.
 func (p *Plan) HasOwnBind() bool {
 	return p.ListensEverywhere() || len(p.Members) > 0 && !p.SharesBind() || p.IsOptional()
 }
 
-// IsOptional reports whether the gateway starts without the port of this front, as release 1.2.0 did.
+// IsOptional reports whether the current client address gets kz:bind.optional, so that the gateway starts even if it
+// cannot open the port. That applies to every port but the main one, because release 1.2.0 opened only that port, and
+// commands written for it must still start.
 func (p *Plan) IsOptional() bool { return p.front.Port != p.fronts[0].Port }

@@ -90,7 +90,7 @@ func (p *Plan) checkHosts(hosts []string) error {
 	return p.checkMembers(hosts)
 }
 
-// checkMembers makes the further checks of checkHosts for a list of several hosts.
+// checkMembers performs the additional checks that apply if the gateway runs on several hosts.
 func (p *Plan) checkMembers(hosts []string) error {
 	for _, f := range p.fronts {
 		if f.Port == p.front.Port && f.Path != p.front.Path && p.sharePath(f, p.front) {
@@ -143,7 +143,7 @@ func (p *Plan) Discovery() string { return p.discovery }
 // NeedsKeyFile reports whether [KeyFile] must be beside the configuration.
 func (p *Plan) NeedsKeyFile() bool { return p.Clustered() && !p.KeyInEnvironment }
 
-// OnOneMachine reports whether all members run on this machine, to try a cluster.
+// OnOneMachine reports whether all members run on this machine, as in a trial setup of a cluster.
 func (p *Plan) OnOneMachine() bool { return len(p.Members) > 0 && !p.Named() }
 
 // Balanced reports whether a balancer redirects clients to the members' own addresses. Otherwise each member serves the
@@ -151,7 +151,8 @@ func (p *Plan) OnOneMachine() bool { return len(p.Members) > 0 && !p.Named() }
 // members; for a wildcard host, which a redirect would lose; or for a floating address.
 func (p *Plan) Balanced() bool { return len(p.Members) > 0 && p.redirectsTo(p.back) }
 
-// redirectsTo reports whether a route gets a balancer if the members are listed.
+// redirectsTo reports whether the route b needs a balancer service, provided that the cluster's members are listed
+// individually.
 func (p *Plan) redirectsTo(b backEnd) bool {
 	return !p.Floating && !b.HTTP() && !wildcard(p.front.Host) && !slices.ContainsFunc(p.frontHosts(), isPattern)
 }
@@ -165,5 +166,5 @@ func (p *Plan) ListensEverywhere() bool {
 // Own returns the address at which clients reach one member, with ${member} as its host.
 func (p *Plan) Own() string { return p.address(p.front.at("${member}")) }
 
-// SetsAddresses reports whether kz:addresses is written.
+// SetsAddresses reports whether the generated configuration sets kz:addresses.
 func (p *Plan) SetsAddresses() bool { return p.Reachable && slices.ContainsFunc(p.Members, isDNSName) }

@@ -27,17 +27,19 @@ type Plan struct {
 	Floating bool
 	// Sticky keeps each client on one backend.
 	Sticky bool
-	// IsForFile allows options that would change what 'kzfast run' does with the same flags.
+	// IsForFile is set if the configuration is only written to a file. It may then have newer options, which 'kzfast
+	// run' omits so that existing commands keep their behavior.
 	IsForFile bool
-	// NoRedirect leaves port 80 closed beside port 443.
+	// NoRedirect disables the redirect from port 80 to port 443.
 	NoRedirect bool
 	// KeepForwarded lets private peers set the forwarding headers, unless there are trusted proxies or versioned defaults.
 	KeepForwarded bool
-	// Defaults is the version that the configuration names and relies on.
+	// Defaults is the version of the default settings that the configuration selects with kz:defaults.
 	Defaults conf.DefaultsVersion
-	// Portable leaves out the options that release 1.3.0 would refuse, unless the configuration names a version.
+	// Portable omits the options that release 1.3.0 would reject, unless the configuration sets kz:defaults.
 	Portable bool
-	// Reachable sets kz:addresses if members have names. Commands from before that option must not bind more than they did.
+	// Reachable enables kz:addresses for members that have DNS names. It is optional so that commands that predate that
+	// option do not start listening on more addresses.
 	Reachable bool
 
 	handover    string // handover is the value of kz:handover, or "".
@@ -65,7 +67,7 @@ type Plan struct {
 	stickyCookie  string // kz:connect.cookie
 }
 
-// KeyFile is the cluster key's name, beside the configuration of several hosts.
+// KeyFile is the name of the cluster key file, which is written next to the configuration of a cluster.
 const KeyFile = "cluster.key"
 
 //go:embed *.xml
@@ -79,10 +81,10 @@ func escaped(s string) (string, error) {
 	return b.String(), err
 }
 
-// parameter matches what the gateway would expand in a configuration.
+// parameter matches the ${name} parameters that the gateway would expand in a configuration.
 var parameter = regexp.MustCompile(`\$+\{[^{}]+\}`)
 
-// literal escapes a path, which may look like it has parameters.
+// literal escapes a path for the configuration, so that no part of it is expanded as a ${name} parameter.
 func literal(path string) (string, error) { return escaped(parameter.ReplaceAllString(path, "$$$0")) }
 
 // Text returns the configuration of the gateway that clients connect to.

@@ -9,10 +9,11 @@ import (
 	"strings"
 )
 
-// routeSyntax has only characters with one spelling, so that routes that differ take different requests.
+// routeSyntax matches a valid route path. It allows only characters that need no percent-encoding, so that two
+// different routes never match the same requests.
 var routeSyntax = regexp.MustCompile(`^(/[\w.~@:+-]+)+/?$`)
 
-// parseRoute returns the route of a path: "" for /.
+// parseRoute validates a path prefix, and returns it as a route. The route of "/" is "".
 func parseRoute(text string) (string, error) {
 	switch {
 	case text == "/":
@@ -56,7 +57,8 @@ func fitsTunnel(routes []backEnd) bool {
 	return !slices.ContainsFunc(routes, func(b backEnd) bool { return b.Route != "" || b.Directory != "" })
 }
 
-// Services returns a plan for each route of each group of fronts, which has only that backend and its part of the front.
+// Services returns one plan for each service to generate: one for every combination of a backend route and a group of
+// client addresses.
 func (p *Plan) Services() (list []*Plan) {
 	taken, logins := make(map[string]bool), make(map[front]bool)
 	for i, g := range p.groups() {
@@ -74,7 +76,8 @@ func (p *Plan) Services() (list []*Plan) {
 	return list
 }
 
-// NeedsBackendPaths reports whether kz:location.paths must be set for the route /api/ to map redirects as /api does by default.
+// NeedsBackendPaths reports whether b needs kz:location.paths. An HTTP route with a trailing slash, such as /api/,
+// needs it to rewrite the backend's redirects, which /api does by default.
 func (b backEnd) NeedsBackendPaths() bool {
 	return b.isHTTPProxy() && strings.HasSuffix(b.Route, "/")
 }

@@ -76,7 +76,8 @@ func addServer(routes []backEnd, path, text string) ([]backEnd, error) {
 	}
 }
 
-// splitServers returns at least one item. A comma in a query separates only if a scheme follows.
+// splitServers splits a list of backends at spaces and commas, and returns at least one item. A comma within a URL
+// query is a separator only if a scheme follows.
 func splitServers(answer string) (list []string) {
 	for word := range strings.FieldsSeq(answer) {
 		inQuery := false

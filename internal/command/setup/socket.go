@@ -10,7 +10,8 @@ import (
 	"github.com/kzfast/kzfast/internal/util/unixsock"
 )
 
-// standIn takes the place of a Unix socket while the rules for all backends are applied to its URI.
+// standIn is a placeholder host and port. It replaces the Unix socket in a backend's URI, so that the URI can be parsed
+// like any other.
 const standIn = "socket.invalid:1"
 
 // parseSocketBackEnd is parseBackEnd for a URI that names a Unix socket. It makes the socket's path absolute.

@@ -22,8 +22,8 @@ func (p *Plan) canSetCookie() bool {
 	return p.back.Connect != "" && !p.back.IsLogin && !(p.Firewall && p.back.Stream())
 }
 
-// StickyCookie returns the value of kz:connect.cookie, or "" for none. Each further route gets a number after the name,
-// since services with different backends would overwrite a cookie that they share.
+// StickyCookie returns the value of kz:connect.cookie, or "" for none. Routes after the first get a numeric suffix,
+// because services with different backends would overwrite a shared cookie.
 func (p *Plan) StickyCookie() string {
 	if p.stickyCookie == "" || !p.canSetCookie() {
 		return ""
