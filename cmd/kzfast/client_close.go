@@ -12,9 +12,9 @@ import (
 )
 
 const (
-	// briefClose bounds the closing handshake if no sent line awaits confirmation.
+	// briefClose is the timeout of the WebSocket closing handshake if no line that was sent still awaits a reply.
 	briefClose = time.Second
-	// maxClose bounds any other closing handshake, even if the server keeps reporting progress.
+	// maxClose is the upper limit for the closing handshake, even if the server keeps reporting progress.
 	maxClose = 10 * time.Minute
 	// busyClose is how long a server that keeps sending may take to answer the Close frame, in addition to the time for
 	// processing the sent lines. It exceeds a gateway's default close timeout.
@@ -37,7 +37,7 @@ type closer struct {
 	progress progressDialer
 }
 
-// begin starts the closing handshake, and returns a channel that is closed when that is over.
+// begin starts the closing handshake, and returns a channel that is closed when the handshake has ended.
 func (c *closer) begin() <-chan struct{} {
 	done := make(chan struct{})
 	go c.run(done)
@@ -95,7 +95,8 @@ func (c *closer) awaitAnswer(ctx context.Context, t *talk) error {
 	}
 }
 
-// closeFailure returns the error with which conn has ended, or nil after an answer or an interrupt.
+// closeFailure reads conn to its end, and returns the close error if its code reports a failure. Otherwise it returns
+// nil.
 func closeFailure(ctx context.Context, conn *client.Conn) (err error) {
 	for err == nil {
 		_, err = conn.Read(ctx)
@@ -106,7 +107,8 @@ func closeFailure(ctx context.Context, conn *client.Conn) (err error) {
 	return nil
 }
 
-// reportsFailure reports whether code says that the connection or a message has failed. A server may answer with any other.
+// reportsFailure reports whether a WebSocket close code means that the connection or a message has failed. Any other
+// code is a valid answer to a Close frame.
 func reportsFailure(code int) bool {
 	const firstError, noStatus, lastError = 1002, 1005, 1015 // RFC 6455 §7.4.1
 	return code >= firstError && code <= lastError && code != noStatus

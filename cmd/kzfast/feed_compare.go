@@ -77,7 +77,8 @@ func (c *comparison) run(x, y []uint64) {
 	c.same = c.to == end && c.to > c.from && 2*(c.to-c.from) >= min(len(x), len(y))
 }
 
-// better reports whether c's first difference is more informative than d's: it follows a few matches, and comes early.
+// better reports whether the alignment c shows a more useful first difference than d. It prefers more matching messages
+// before the difference, up to 8, and then an earlier start.
 func (c *comparison) better(d *comparison) bool {
 	few, fewer := min(c.to-c.from, 8), min(d.to-d.from, 8)
 	return few > fewer || few == fewer && c.from < d.from

@@ -7,7 +7,8 @@ import (
 	"strings"
 )
 
-// sampleSize is the number of messages on which proposals are tested first.
+// sampleSize is the number of messages on which a candidate ignore pattern is tested before it is tried on the whole
+// capture.
 const sampleSize = 5000
 
 // proposeIgnore returns a minimal expression that makes two captures match by ignoring timestamps, counters, connection ids

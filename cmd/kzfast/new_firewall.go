@@ -13,7 +13,8 @@ import (
 	"github.com/kzfast/kzfast/internal/util/fileutil"
 )
 
-// mayWriteBoth returns the error that would prevent writing the outer gateway's file, or the inner one's next to it.
+// mayWriteBoth checks that both configuration files of --firewall can be written: outer, and the inner gateway's file
+// in the same directory.
 func mayWriteBoth(outer string, force bool) error {
 	switch name := filepath.Base(outer); {
 	case isStream(outer):

@@ -73,7 +73,7 @@ func (f *newFlags) add(cmd *cobra.Command) {
 	p.StringVar(&f.acme.CAFile, "acme-ca-file", "", "PEM `file` of the CAs to trust for a private ACME server")
 }
 
-// A flagValue is the text of a flag, with the method of the plan that takes it.
+// A flagValue pairs the name and value of a flag with the [setup.Plan] method that applies it.
 type flagValue struct {
 	flag, text string
 	set        func(string) error

@@ -98,7 +98,7 @@ func generate(cmd *cobra.Command, f runFlags, plan *filelessFlags, o *conf.Optio
 	if f.rehearsal > 0 { // In a preflight run, the first line of stderr is taken as the cause of a failure.
 		notes = io.Discard
 	}
-	if f.log == "json" { // Both logs may share standard output.
+	if f.log == "json" { // Default the access log to JSON too, since both logs may share standard output.
 		plan.accessLogFormat = cmp.Or(plan.accessLogFormat, f.log)
 	}
 	name, err = plan.configure(o, notes)

@@ -30,7 +30,8 @@ func (f *filelessFlags) add(cmd *cobra.Command) {
 	cmd.Flags().StringVar(&f.member, "member", "", "which `address` of --hosts this gateway is, optional with one DNS name; the same as -D member=ADDRESS")
 }
 
-// filelessVariables returns the names of the variables that are set, and that have no effect beside a file.
+// filelessVariables returns the names of the environment variables that are set, but have no effect with a
+// configuration file.
 func filelessVariables() (names []string) {
 	for _, flag := range append([]string{"data-dir"}, planFlags...) {
 		if name := variableOf(flag); strings.TrimSpace(os.Getenv(name)) != "" {
@@ -46,7 +47,8 @@ func (f *filelessFlags) configure(o *conf.Options, notes io.Writer) (name string
 	if f.firewall {
 		return "", errors.New("--firewall needs two gateways that share a key; write their files with 'kzfast new --firewall', and run each with --config")
 	}
-	// Commands from before --trusted-proxies may run behind a proxy that sets X-Real-IP or X-Forwarded-Prefix itself.
+	// Keep the forwarding headers, because commands that predate --trusted-proxies may run behind a proxy that sets
+	// X-Real-IP or X-Forwarded-Prefix.
 	p := &setup.Plan{Wildcard: true, KeepForwarded: true, Defaults: o.Defaults, KeyInEnvironment: conf.ClusterKeyText() != ""}
 	if f.notes, err = f.completeRepeated(p); err != nil {
 		return "", err
@@ -78,7 +80,8 @@ func (f *filelessFlags) configure(o *conf.Options, notes io.Writer) (name string
 	return fmt.Sprintf("flags-%s-%s", cmp.Or(member, strings.Replace(p.Host(), "*", "_", 1)), p.Port()), err
 }
 
-// memberOf returns the host of a cluster that this gateway is, as the plan spells it, and "" without a cluster.
+// memberOf returns this gateway's own host among the cluster's members, spelled as in the plan, or "" without a
+// cluster.
 func memberOf(p *setup.Plan, given string) (string, error) {
 	i := slices.IndexFunc(p.Members, func(m string) bool { return strings.EqualFold(strings.Trim(m, "[]"), strings.Trim(given, "[]")) })
 	switch {

@@ -8,7 +8,8 @@ import (
 	"github.com/kzfast/kzfast/internal/command/setup"
 )
 
-// port80Notes warns users who bring their own certificate that their ACME client may find its port taken.
+// port80Notes returns a warning if the user supplies a certificate and the gateway takes port 80 for redirects, because
+// the user's own ACME client may need that port.
 func port80Notes(p *setup.Plan) []string {
 	if !p.HasCertificate() || len(p.Redirects()) == 0 {
 		return nil
@@ -16,7 +17,8 @@ func port80Notes(p *setup.Plan) []string {
 	return []string{"taking port 80 to redirect it to TLS; add --no-redirect if another program needs that port, such as certbot --standalone"}
 }
 
-// printNotes writes notes before the log exists, in a form that does not break a log of that format.
+// printNotes writes messages for the user before logging is set up. It formats them so that they do not corrupt a log
+// in the given format.
 func printNotes(w io.Writer, format string, notes []string) {
 	for _, note := range notes {
 		if format == "json" {
