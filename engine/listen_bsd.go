@@ -29,6 +29,7 @@ func streamSocket(family int) (int, error) {
 		sysClose(fd)
 		return -1, err
 	}
+	allowLateOptions(fd)
 	return fd, nil
 }
 

@@ -3,5 +3,5 @@
 //
 // It reproduces where kqueue differs from epoll: reading and writing are separate filters with separate events, the end
 // of a connection is a flag, and a filter belongs to a descriptor rather than to its socket. The sockets are still Linux's,
-// but refuse the multicast joins that those systems refuse.
+// but refuse what those systems refuse: some multicast joins, oversized buffers, and SO_LINGER after a shutdown.
 package kqueue

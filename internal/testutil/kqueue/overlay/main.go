@@ -26,9 +26,16 @@ var (
 	syscalls = strings.NewReplacer(
 		"unix.EV_EOF", "kqueue.EOF",
 		"unix.Socket(", "kqueue.Socket(",
+		"unix.SetsockoptString(", "kqueue.SetsockoptString(",
+		"unix.SO_NP_EXTENSIONS", "kqueue.Extensions",
 		"unix.Close(", "kqueue.Close(",
 		"unix.SysctlUint32(", "kqueue.SysctlUint32(",
 		"unix.GetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_NWRITE)", "kqueue.Unacked(fd)",
+	)
+	// options exchanges the calls that set socket options, in any file but tests, whose sockets play the peers.
+	options = strings.NewReplacer(
+		"unix.SetsockoptInt(", "kqueue.SetsockoptInt(",
+		"unix.SetsockoptLinger(", "kqueue.SetsockoptLinger(",
 	)
 	// memberships finds the sockets with which package udp joins groups.
 	memberships   = regexp.MustCompile(`return (ipv[46]\.NewPacketConn\(c\))`)
@@ -89,6 +96,9 @@ func (o *overlay) add(path string) error {
 	if memberships.MatchString(text) {
 		text = importEmulator(memberships.ReplaceAllString(text, "return kqueue.Groups($1)"))
 	}
+	if strict := options.Replace(text); strict != text && !strings.HasSuffix(path, "_test.go") {
+		text = importEmulator(strict)
+	}
 	switch {
 	case !onMac:
 		o.Replace[path] = ""
@@ -123,6 +133,7 @@ func emulate(text string) string {
 	return importEmulator(emulated) + "\nvar _ unix.Errno // keeps the import in use\n"
 }
 
+// importEmulator adds the import to the package clause. A second call changes nothing.
 func importEmulator(text string) string {
 	return packageClause.ReplaceAllString(text, "$0; import "+emulator)
 }
