@@ -114,8 +114,8 @@ func (l *services) open() int {
 	return n
 }
 
-// served returns the number of sessions of all services but balancers. A session that a balancer relays counts at the
-// member that serves it.
+// served returns the number of open sessions, excluding those of balancer services. A session that a balancer relays is
+// counted by the member that serves it.
 func (l *services) served() int {
 	n := 0
 	for _, s := range l.list {

@@ -184,7 +184,7 @@ func (l *services) explainFailures(s *api.Service, run *service) {
 	totals := s.Failures
 	s.Failures = nil
 	run.failures.Each(func(status int, cause, reason string, count uint64) {
-		if cause != "unavailable" && cause != "other" { // For these two causes, the backend was not asked or may have responded.
+		if cause != "unavailable" && cause != "other" { // With these two causes, the backend was either never contacted or may have responded.
 			reason = "no response from the backend: " + reason
 		}
 		s.AddFailure(status, cause, reason, count)

@@ -34,7 +34,7 @@ func (g *Gateway) Start(ctx context.Context) (err error) {
 	g.process.Loaded = time.Now()
 	g.process.Began = g.process.Loaded
 	defer func() {
-		if err != nil && (g.before == nil || g.committed) { // Otherwise the upgrade rolls back, and the cluster must not notice.
+		if err != nil && (g.before == nil || g.committed) { // If an upgrade can still roll back, stop nothing, so that the cluster does not notice.
 			_ = g.stop(ctx)
 		}
 	}()
@@ -172,8 +172,7 @@ func (g *Gateway) configure(w *front.Worker) {
 	w.CloseTimeout, w.FindOwners = g.cfg.Gateway.CloseTimeout, accept.Reassessment{Listeners: g.listeners}.OwnerFinder(g.refusals.RouteOf)
 }
 
-// loops is the number of event loops: one per processor unless the configuration says
-// how many.
+// loops returns the number of event loops: one per processor, unless the configuration sets it.
 func (g *Gateway) loops() int { return g.process.Loops }
 
 // endBy classifies the error of a failed connection, for the metrics of ended sessions.

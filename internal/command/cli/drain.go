@@ -68,7 +68,7 @@ sessions stay until --deadline; without one, --wait ends once they are idle for 
 		if err := t.printDone(done); err != nil || !wait {
 			return err
 		}
-		if !done.LetsCallsFinish { // scripts take success to mean that no session is left
+		if !done.LetsCallsFinish { // wait without a deadline, because scripts take success to mean that no session is left
 			return t.waitEmpty(m, 0, 0)
 		}
 		return t.waitEmpty(m, time.Duration(done.LingerMs)*time.Millisecond, deadline)

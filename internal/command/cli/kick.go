@@ -16,7 +16,8 @@ import (
 	"github.com/kzfast/kzfast/wsproto"
 )
 
-// normalClosure is the default close code. It is not sent, because members of earlier releases refuse a request with a code.
+// normalClosure is the default WebSocket close code of 'kzfast kick'. It is omitted from the API request, because
+// members of earlier releases reject a request that has a code.
 const normalClosure = 1000
 
 // maxKickBatch keeps a request's session IDs within [api.MaxBodyBytes].

@@ -167,7 +167,7 @@ func (p *profileRequest) save(t *talk, data []byte, missing []api.Missing) error
 		return fail(No, "--output: %v", err)
 	}
 	switch {
-	case fileutil.IsOutputStream(p.file): // nothing may follow the profile on standard output
+	case fileutil.IsOutputStream(p.file): // print no confirmation, which would corrupt the profile on standard output
 	case t.json:
 		return t.printJSON(map[string]any{"file": p.file, "missing": missing})
 	default:

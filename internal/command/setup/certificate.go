@@ -29,7 +29,7 @@ var authority = acme.Options{Directory: conf.DefaultACME().Directory}
 // Secure reports whether any client address uses TLS.
 func (p *Plan) Secure() bool { return len(p.secureHosts()) > 0 }
 
-// certifiedHost is the host after which a generated certificate is named.
+// certifiedHost returns the host name from which the file names of a generated certificate derive.
 func (p *Plan) certifiedHost() string { return append(p.secureHosts(), p.front.Host)[0] }
 
 // ForDevelopment reports whether a development certificate is generated, because no files are named and no CA issues
@@ -38,7 +38,8 @@ func (p *Plan) ForDevelopment() bool {
 	return p.Secure() && !p.certificate.isNamed() && p.private(p.certifiedHost())
 }
 
-// private reports whether the CA issues no certificate for host, as for an IP address or an internal name.
+// private reports whether the ACME CA would refuse a certificate for host, as it does for an IP address or an internal
+// name.
 func (p *Plan) private(host string) bool {
 	host = sampleHost(host)
 	if chosen := (acme.Options{Directory: p.acme.Directory}); chosen.Directory != "" { // The chosen CA may be a private one.

@@ -82,8 +82,9 @@ func (p *Plan) coversLogin(f front) bool {
 	})
 }
 
-// claimHosts drops the hosts of p whose addresses are in taken, adds the others to taken, and reports whether any
-// remain. Addresses that differ only in their paths thus share their login pages.
+// claimHosts removes from p the hosts whose client addresses are already in taken, adds the rest to taken, and reports
+// whether any remain. It ensures that client addresses that differ only in their paths share one service for the login
+// pages.
 func (p *Plan) claimHosts(taken map[front]bool) bool {
 	hosts := slices.DeleteFunc(p.frontHosts(), func(host string) bool { return taken[p.front.at(host)] })
 	if len(hosts) == 0 {

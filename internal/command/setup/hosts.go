@@ -112,7 +112,7 @@ func (p *Plan) checkMembers(hosts []string) error {
 			return fmt.Errorf("%s is local to each host; use the address at which the other hosts reach it", h)
 		case p.behindAt(h, p.front.Port):
 			return frontError("%s:%s is the backend's address, so the gateway would connect to itself; let clients connect to another port", h, p.front.Port)
-		case !p.Firewall && !slices.ContainsFunc(p.routes, p.redirectsTo): // No client sees the host's own name.
+		case !p.Firewall && !slices.ContainsFunc(p.routes, p.redirectsTo): // Without redirects, the host needs no certificate of its own.
 		case p.certificate.isNamed() && p.certificate.fault(h) != nil:
 			return frontError("clients are redirected to each host over wss: %w; use a certificate for all hosts, or names that it covers", p.certificate.fault(h))
 		case p.front.Secure && !p.certificate.isNamed() && !p.ForDevelopment() && p.private(h):

@@ -13,7 +13,7 @@ import (
 	"github.com/kzfast/kzfast/internal/util/unixsock"
 )
 
-// An address is an endpoint with the state that operators see.
+// An address is one resolved endpoint of a backend, with its state for the admin API.
 type address struct {
 	*upstream.Endpoint
 	of            *BackEnd

@@ -40,7 +40,8 @@ func (w *Monitor) Check(ctx context.Context) []api.Finding {
 	return list
 }
 
-// check returns a finding for b if it is down, or else for each replica that is down and has no alarm yet.
+// check probes b, and returns a finding if it is down. If b is up, it returns a finding for each of its addresses that
+// is down and has no alarm yet.
 func (b *BackEnd) check(ctx context.Context) (list []api.Finding) {
 	add := func(severity api.Severity, article, name string, err error) {
 		reason := outage.Reason(err)

@@ -26,7 +26,7 @@ const (
 	minRehomeBatch = 20
 )
 
-// HasRooms reports whether any service needs [Monitor.WatchRooms].
+// HasRooms reports whether any service assigns clients to backends by hash, and so needs [Monitor.WatchRooms].
 func (w *Monitor) HasRooms() bool { return slices.ContainsFunc(w.all, (*Service).hasRooms) }
 
 func (s *Service) hasRooms() bool { return s.pool != nil && s.pool.RoutesByHashOnly() }
@@ -63,8 +63,8 @@ func (s *Service) countDisplaced(ctx context.Context, loops []*session.Worker) {
 	}
 }
 
-// rehome makes one batch of displaced clients reconnect. A client stays if its new backend passes health checks but
-// fails real clients.
+// rehome closes one batch of the clients whose hash key now selects another backend, so that they reconnect to it. A
+// client stays connected if that backend passes health checks but fails real clients.
 func (s *Service) rehome(ctx context.Context, loops []*session.Worker) {
 	if s.batch == 0 || !s.Config.Upstream().Rehome {
 		return

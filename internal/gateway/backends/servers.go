@@ -25,7 +25,8 @@ func (b *BackEnd) stats() outage.Summary {
 // ListedAs returns the URI under which the admin API lists b.
 func (b *BackEnd) ListedAs() string { return b.stats().URI }
 
-// isDirect reports whether the endpoints of b are network addresses, rather than stand-ins for a pipe or a tunnel.
+// isDirect reports whether the endpoints of b are real network addresses, rather than placeholders for an internal pipe
+// or a reverse tunnel.
 func (b *BackEnd) isDirect() bool { return !b.reversed && b.carrier.Scheme != "pipe" }
 
 // AddressURI returns the URI under which operators see one address of b. It returns "" unless b is a host name that
@@ -48,7 +49,8 @@ func (b *BackEnd) AddressURI(addr netip.AddrPort) string {
 	return secrets.Hide(u.String())
 }
 
-// A server is the unit for which operators see a state: one replica of a backend, or a whole backend without replicas.
+// A server is the unit whose health operators see: one of the addresses to which a backend's name resolves, or the
+// whole backend if it has no replicas.
 type server struct {
 	*BackEnd
 	name    string

@@ -201,7 +201,7 @@ func (s *search) compare(e entrance, a *area) {
 		if s.comparisons++; p.rules.strength() <= e.rules.strength() {
 			return
 		}
-		isOwned := a.exact && e.target.host != p.host && e.accept.Bind.Port == p.by.accept.Bind.Port // On the same port, the protected accept's rules cover its host.
+		isOwned := a.exact && e.target.host != p.host && e.accept.Bind.Port == p.by.accept.Bind.Port // On the same port, the gateway applies the protected accept's rules to its host anyway.
 		if rule := e.rules.lacks(p.rules); rule != "" && p.by.service != e.service && !isOwned {
 			if a.kind == files {
 				rest = s.fileBelow(e.route, rest)

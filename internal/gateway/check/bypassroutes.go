@@ -72,7 +72,8 @@ func newRouteTable(cfg *conf.Config) *routeTable {
 	return t
 }
 
-// longest returns the routes of an authority with the longest path that covers path. A WebSocket may take HTTP routes too.
+// longest returns the routes of the given authority whose path is the longest prefix of path. If webSocket is set, both
+// WebSocket and HTTP routes can match.
 func (t *routeTable) longest(authority, path string, webSocket bool) []*route {
 	for p := range selfAndParents(foldPath(path)) {
 		if found := t.byPath[routeKey{authority, p, true}]; webSocket && found != nil {

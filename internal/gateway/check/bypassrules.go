@@ -79,7 +79,8 @@ func (r rules) strength() int {
 	return 2 * len(r.required)
 }
 
-// lacks names a rule of other that r does not have. It returns "" if r has them all, or a requirement of its own.
+// lacks returns the name of an access rule that other has and r does not. It returns "" if r has all of them, or if r
+// has a requirement that other lacks, since the difference is then taken to be deliberate.
 func (r rules) lacks(other rules) string {
 	if slices.ContainsFunc(r.required, func(q requirement) bool { return !slices.Contains(other.required, q) }) {
 		return ""

@@ -28,7 +28,8 @@ type target struct {
 	subpaths bool   // The rest of the request's path is appended to path.
 }
 
-// targetsOf returns where the requests at r go. A balanced service is its own target too.
+// targetsOf returns the destinations of the requests that r accepts. A service behind a balancer also counts as its own
+// destination, so that it can be compared with the balancer.
 func targetsOf(cfg *conf.Config, r *route) (list []target) {
 	s := r.service
 	if s.Balancer != nil {

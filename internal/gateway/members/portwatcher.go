@@ -169,7 +169,7 @@ func (k *portWatcher) refresh(now time.Time) {
 		e.update(c, now)
 		present[c.Member] = true
 		if e.failures >= probeFailureThreshold || len(e.ports) > 0 || e.isDue {
-			k.publish(e) // a restart has cleared the table's record
+			k.publish(e) // publish again, in case the member's restart has cleared its entry in the table
 		}
 	}
 	for id, e := range k.members {

@@ -24,8 +24,8 @@ func findDeserted(members []MemberLoad) deserted {
 	return d
 }
 
-// haveRecovered advances d by one tick, and reports whether a deserted member has recovered. It resets d when it
-// returns true.
+// haveRecovered is called once per tick. It reports whether one of the nearly empty members in d has held more than
+// twice its earlier client count for recoveryTicks. It resets d when it returns true.
 func (d *deserted) haveRecovered(members []MemberLoad) bool {
 	hasGained := slices.ContainsFunc(members, func(m MemberLoad) bool {
 		before, isDeserted := d.clients[m.ID]

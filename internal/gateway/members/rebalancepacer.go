@@ -64,8 +64,8 @@ func (p *RebalancePacer) Step(members []MemberLoad, surplus, released int) int {
 	return min(p.credit, surplus)
 }
 
-// emptiest returns the members that should receive released clients: those at least half as far below this member as
-// the emptiest one. It uses their counts from before their latest gains.
+// emptiest returns the members that should receive released clients: those whose client count is at most midway between
+// this member's and the lowest. It uses the counts from before their latest gains.
 func (p *RebalancePacer) emptiest(members []MemberLoad) []MemberLoad {
 	own, least := 0, math.MaxInt32
 	before := func(m MemberLoad) int { return min(m.Clients, p.levels[m.ID].kept) }
@@ -92,7 +92,8 @@ func (p *RebalancePacer) observe(members []MemberLoad) (hasJoined bool) {
 	return hasJoined
 }
 
-// takeGain updates the peak of each member, and returns the total increase of the receivers' peaks.
+// takeGain returns how many clients the receivers have gained above their previous peaks, and records the new peak of
+// every member.
 func (p *RebalancePacer) takeGain(members, receivers []MemberLoad) (gain int) {
 	for _, m := range members {
 		if l := p.levels[m.ID]; l.kept > l.peak && !m.IsUnproven {

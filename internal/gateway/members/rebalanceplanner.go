@@ -65,7 +65,7 @@ type RebalancePlanner struct {
 type attempt struct {
 	peak    int            // the cluster's highest client count; missing clients may be reconnecting
 	deficit map[string]int // the lowest deficit so far of each member that began with one
-	debt    int            // closes that moved clients have not made up for; see creditPerMove
+	debt    int            // closed clients that have not yet resulted in a better balance; see creditPerMove
 	divisor int
 
 	// The following fields describe the current round of closing clients.

@@ -65,9 +65,9 @@ func (s *State) rebalance(ctx context.Context, log *slog.Logger, workers []*sess
 	}
 }
 
-// allowForVerdicts adjusts the list of members so that rebalancing moves no clients to an avoided member. An avoided
-// member that has lost most of its clients is removed, so that its readmission counts as a join. Any other is marked as
-// full, because a verdict alone must not cause clients to be closed.
+// allowForVerdicts adjusts the list of members so that rebalancing moves no clients to a member that balancers avoid as
+// unhealthy. If such a member has lost most of its clients, it is removed, so that its recovery counts as a join.
+// Otherwise it is marked as full, because being avoided must not by itself cause clients to be closed.
 func allowForVerdicts(all []MemberLoad, isAvoided func(id string) bool) (list []MemberLoad) {
 	total := 0
 	for _, m := range all {

@@ -35,8 +35,8 @@ func parseShare(b []byte) (_ *Share, rest []byte) {
 	return &Share{int(n), int(weight)}, b[size:]
 }
 
-// exchangeShares stores own for this member's next load samples, and returns the arguments for
-// [RebalancePlanner.Step].
+// exchangeShares stores own, this member's rebalancing load, for sending to the others. It returns the loads of all
+// participating members, and whether they are stable, as the arguments of [RebalancePlanner.Step].
 func (s *State) exchangeShares(own Share) (list []MemberLoad, isSteady bool) {
 	state, _, isFull, _ := s.Own.Snapshot()
 	if isSteady = state == balance.Up && own.Weight > 0; isSteady {
@@ -53,7 +53,7 @@ func (s *State) exchangeShares(own Share) (list []MemberLoad, isSteady bool) {
 		case o.state != balance.Up && o.state != balance.Full:
 			isSteady = isSteady && o.share.WebSockets == 0
 		case o.share.Weight > 0:
-			isSteady = isSteady && !o.unlinked // an unlinked member stays listed, or reconnecting would count as a join
+			isSteady = isSteady && !o.unlinked // keep an unreachable member listed, or its return would count as a join
 			list = append(list, MemberLoad{ID: id, Clients: o.share.WebSockets, Weight: o.share.Weight, IsFull: o.state == balance.Full})
 		}
 	}

@@ -36,8 +36,8 @@ func (m *Migration) check(w *session.Worker, c session.Session, s *successor) (b
 	return by, why
 }
 
-// checkOtherRoutes checks c against any further route whose rules now apply to its request, such as that of a new service
-// with a longer path. A client that they admit stays with its own service.
+// checkOtherRoutes checks c against every other route whose rules now apply to its request, such as that of a new
+// service with a longer path. If those routes admit the client, it stays with its own service.
 func (m *Migration) checkOtherRoutes(w *session.Worker, c session.Session, s *successor) (by *successor, why *Cause) {
 	found, owners := m.reassess().RoutesOf(c, s.route)
 	for _, to := range append([]*front.Route{found}, owners...) {

@@ -139,7 +139,8 @@ func (v *RuleChange) checkUser(name string) *Cause {
 		return nil
 	case v.realm.Files:
 		return &UserDenied
-		// Roles that are not in a user file came from a login server. They still suffice if no further role is required now.
+		// Roles that are not in a user file came from a login server. Keep the client unless the route now requires an
+		// additional role.
 	case slices.Equal(before.Roles, now.Roles) && HasRoles(v.before.Roles, v.now.Roles):
 		return nil
 	}

@@ -113,8 +113,8 @@ func trouble(name string, severity api.Severity, about, text, remedy string) api
 	return api.Trouble{Alarm: api.Alarm{Name: name, Severity: severity, About: about, Text: text, Remedy: remedy}, Lasts: restartGrace}
 }
 
-// outerTroubles returns an alarm for each name without a tunnel, and one for the refused binds that concern no such
-// name.
+// outerTroubles returns the alarms of a gateway that accepts reverse tunnels: one for each name without a tunnel, and
+// one for all refused bind requests that are unrelated to those names.
 func (v *View) outerTroubles(p *rendezvous, now time.Time) (list []api.Trouble) {
 	refused := slices.Clone(p.status.ActiveRefusals)
 	if last := p.status.LastRefusal; last != nil && p.refusals.isOngoing(now) {
@@ -140,7 +140,7 @@ func (v *View) outerTroubles(p *rendezvous, now time.Time) (list []api.Trouble) 
 		list = append(list, t)
 	}
 	if len(others) > 0 {
-		about := fmt.Sprintf("port %d%s", p.conf.Place.Port, p.conf.Place.Path) // without the host, so that members share the alarm
+		about := fmt.Sprintf("port %d%s", p.conf.Place.Port, p.conf.Place.Path) // omit the host, so that the alarms of all members are merged
 		list = append(list, trouble("tunnel_bind_refused", api.Warning, about, fmt.Sprintf("at %s, %s", p.conf.Place, describeRefusal(&others[0])),
 			"if that gateway is yours, compare the two files with 'kzfast check OUTER.xml INNER.xml'; if not, block its address in a firewall; the tunnel endpoint is at "+report.Place(p.conf.Pos)))
 	}

@@ -20,7 +20,7 @@ func (t *Tunnels) watch() {
 	tick := tasks.AfterAligned(watchInterval)
 	var advertised []bool
 	for {
-		changed := false // a change that was undone counts too: it may have been published meanwhile
+		changed := false // also set for a change that was reverted, since the interim state may have been published
 		select {
 		case <-t.Tasks.Ctx.Done():
 			return

@@ -72,8 +72,8 @@ func (d *Drains) Configure(backends []Backend, newName func(service string) stri
 	d.reconcile()
 }
 
-// followRenames moves the orders to the new names of their services. A shared order also stays under the old name, for
-// members that have not reloaded yet.
+// followRenames updates the service names in the drain commands after a reload has renamed services. A cluster-wide
+// command is also kept under the old name, for members that have not reloaded yet.
 func (d *Drains) followRenames() {
 	d.local = d.local.renamed(d.newName)
 	for _, o := range d.shared.renamed(d.newName) {
@@ -118,7 +118,8 @@ func (d *Drains) watch() {
 	}
 }
 
-// reconcile updates the orders, applies them to the pools, and publishes them to the other members. d.mu must be held.
+// reconcile brings the set of drain commands up to date, applies it to the pools, and publishes it to the other
+// members. d.mu must be held.
 func (d *Drains) reconcile() {
 	d.receive()
 	if len(d.local)+len(d.shared)+len(d.active) == 0 {

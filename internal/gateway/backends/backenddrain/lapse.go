@@ -10,9 +10,10 @@ import (
 	"github.com/kzfast/kzfast/internal/util/runclock"
 )
 
-// A drain must not outlive its server, or the next container at that address would get no clients. But DNS answers may
-// list only some addresses, and members see them change at different times. So a member needs the drain of an address
-// that has left the DNS until a probe fails, and a shared drain lapses only when no member needs it.
+// The drain of an address must expire once its server is gone, or the next container at that address would get no
+// clients. But DNS answers may list only some addresses, and members see them change at different times. So a member
+// keeps the drain of an address that has left the DNS until a probe fails, and a cluster-wide drain expires only when
+// no member needs it.
 const (
 	// maxAbsence is how long a drain lasts for an address that has left the DNS but still responds.
 	maxAbsence = 10 * time.Minute
@@ -31,7 +32,7 @@ type usage struct {
 	probing     bool
 }
 
-// lapse ends the drains that later orders have overridden, or whose backend is gone. d.mu must be held.
+// lapse ends the drains that later commands have overridden, or whose backend is gone. d.mu must be held.
 func (d *Drains) lapse() {
 	next := make(map[order]*usage)
 	for _, o := range d.unneeded(d.local, d.decide(d.local, d.shared), next) {

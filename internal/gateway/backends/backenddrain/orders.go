@@ -101,7 +101,8 @@ func (s orders) renamed(newName func(string) string) orders {
 	return next
 }
 
-// newOrder returns a drain that overrides all known orders, even if the members' clocks differ. d.mu must be held.
+// newOrder returns a drain command whose version exceeds that of all known commands, even if the members' clocks
+// differ. d.mu must be held.
 func (d *Drains) newOrder(s subject, deadline time.Duration) order {
 	d.receive()
 	now := time.Now()
@@ -122,8 +123,9 @@ func (o order) ended() order {
 	return o
 }
 
-// prune forgets undrains that are old or too numerous, unless they may be exceptions to a drain that is still active.
-// It drops drains only if the sides of a partition have together exceeded maxOrders. d.mu must be held.
+// prune deletes undrain commands that are too old or too numerous, unless they may exempt a backend from a broader
+// drain that is still active. It deletes drains only if the two sides of a healed partition together exceed maxOrders.
+// d.mu must be held.
 func (d *Drains) prune() {
 	drains := slices.DeleteFunc(sorted(d.local, d.shared), func(o order) bool { return !o.isDrain() })
 	isException := func(undrain order) bool {

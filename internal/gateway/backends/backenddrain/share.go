@@ -32,7 +32,7 @@ func (d *Drains) Join(c *cluster.Cluster) {
 	d.reconcile()
 }
 
-// receive merges the orders of the other members. d.mu must be held.
+// receive merges the drain and undrain commands that the other members have published. d.mu must be held.
 func (d *Drains) receive() {
 	x := &d.exchange
 	if x.cluster == nil {
@@ -56,7 +56,8 @@ func (d *Drains) receive() {
 	}
 }
 
-// publish sends the shared orders to the other members if they have changed. d.mu must be held.
+// publish sends the cluster-wide drain and undrain commands to the other members if they have changed. d.mu must be
+// held.
 func (d *Drains) publish() {
 	x := &d.exchange
 	if x.cluster == nil {

@@ -18,10 +18,10 @@ import (
 // announces its shutdown, and the member to which the client is connected closes or moves the client.
 
 const (
-	// moveBatch is how many clients are asked to leave in one round of Run.
+	// moveBatch is how many relayed clients are asked to reconnect in one iteration of [Services.Run].
 	moveBatch = 1000
-	// stopMargin is how long before a peer's deadline the clients that it still carries are closed. It covers a round of
-	// Run and the closing handshakes.
+	// stopMargin is how long before the shutdown deadline of a relaying member the clients that still depend on it are
+	// closed. It allows for one iteration of [Services.Run] and the closing handshakes.
 	stopMargin = 3 * time.Second
 )
 

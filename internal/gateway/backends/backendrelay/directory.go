@@ -25,7 +25,7 @@ type peer struct {
 	linked   bool
 	draining bool
 	advert   []byte
-	offer    offer // offer is empty unless the member is up.
+	offer    offer // offer lists the backends to which the member can relay. It is empty unless the member is up.
 	stop     stop
 }
 
@@ -74,9 +74,10 @@ func (d *directory) offers(k key) bool {
 	return slices.ContainsFunc(d.list(), func(p *peer) bool { return len(p.offer[k]) > 0 })
 }
 
-// routes lists the relays to a backend, ordered by address and then by preference. Rendezvous hashing spreads the
-// addresses over the peers, and keeps each with its peer while others come and go, because localhost is a different
-// server at each peer. A peer whose cluster link is down comes last, since it may only be busy.
+// routes lists the ways to relay to the backend k, ordered by backend address and then by preference. Rendezvous
+// hashing spreads the addresses over the peers. It also keeps each address with the same peer while other peers come
+// and go, which matters because localhost is a different server at each peer. A peer whose cluster link is down is
+// listed last rather than omitted, since it may only be busy.
 func (d *directory) routes(k key, tlsTimeout time.Duration) []upstream.Route {
 	var all []*route
 	for _, p := range d.list() {

@@ -111,7 +111,7 @@ func (k *link) dial() bool {
 	endpoints := b.service.reachable()
 	i := slices.IndexFunc(endpoints, func(e *upstream.Endpoint) bool { return e.Backend == b.Backend && e.Addr == k.request.addr })
 	if i < 0 {
-		k.relays.wake() // The advert may be outdated.
+		k.relays.wake() // Check our advertisement, which may still list this address.
 		return false
 	}
 	k.state, k.service, k.path, k.head = dialing, b.service.State, b.path, nil

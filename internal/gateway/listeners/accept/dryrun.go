@@ -19,7 +19,7 @@ type DryListener struct {
 	Secure   bool
 	Verifier *conf.Service // the service that requires a client certificate in the TLS handshake, or nil
 	Raw      *front.Route  // the route of a tcp, ssl or udp accept, which has no Port
-	Port     *front.Port   // a copy that neither counts nor logs
+	Port     *front.Port   // a copy of the real port that updates no counters and writes no log
 
 	port *port
 }

@@ -13,7 +13,7 @@ const acmeChallenges = "/.well-known/acme-challenge/"
 // fallBack continues [routes.find] after the exact host, which may be nil, has failed to match. It tries localhost for
 // a loopback address, then the wildcard hosts from the longest to the shortest, and then the accepts for any host.
 func (t *routes) fallBack(exact *host, authority, path []byte, kind resolve.Kind, skipped func(*host)) (h *host, route *front.Route, rest []byte) {
-	claimed := false // a better matching host forbids falling back, except to internal routes
+	claimed := false // set once a more specific host rules out falling back, except to internal routes
 	pass := func(h *host) {
 		claimed = claimed || t.noFallback && h != nil && h.hasOwnService && !matches(acmeChallenges, path)
 	}

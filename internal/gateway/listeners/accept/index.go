@@ -92,8 +92,8 @@ func (x *Index) addNeighbor(u conf.URI) {
 	}
 }
 
-// Neighbors returns a function that lists the other accepts with the host and port of a that may cover a path. All paths
-// are escaped.
+// Neighbors returns a function that lists the paths of the other accepts that share the host and port of a, and that
+// may match a given path. All paths are percent-encoded.
 func (x *Index) Neighbors(a *conf.Accept) func(path string) []string {
 	own := hostPortOf(a.URI)
 	tables := []*pathTable[neighbor]{x.neighbors[own], x.neighbors[hostPort{wildcardHost, own.port}]}

@@ -59,7 +59,7 @@ func (p *Passage) dropRest() {
 		p.lose(i)
 		if p.Streams[i].UDP == nil {
 			p.Loop.Continue(&p.Streams[i].Conn, nil, func(c *engine.Conn) engine.Handler {
-				if c.Accepted() { // a response may be in progress
+				if c.Accepted() { // reset the client, so that it cannot mistake a partial response for a complete one
 					c.Abort()
 				}
 				return nil

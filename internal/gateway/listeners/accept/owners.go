@@ -146,8 +146,8 @@ func (t *routes) AppendOwners(dst []*front.Route, own *front.Route, authority, p
 	return s.owners, ok
 }
 
-// mayHaveFallenBack reports whether a request for authority can have reached own through a host other than its exact
-// match.
+// mayHaveFallenBack reports whether a request for authority may have been routed to own by a wildcard, an alias or a
+// catch-all host, instead of by an exact match of its host.
 func (t *routes) mayHaveFallenBack(own *front.Route, authority []byte) bool {
 	return own.HasWildcard || own.Ownership == nil || own.Ownership.IsForAnyHost || t.others[string(authority)] != nil
 }
@@ -259,8 +259,8 @@ func (h *host) above(r *front.Route, kind resolve.Kind) *front.Route {
 	return h.ownerOf([]byte(path[:strings.LastIndexByte(path, '/')+1]+"\x00"), kind) // a segment that matches no accept
 }
 
-// ownerOf is like [host.choose] for a request that another route serves, and that therefore starts no resumable session
-// here.
+// ownerOf returns the route at h whose rules apply to a path that another route serves. It is like [host.choose], but
+// treats the request as one that starts no resumable session.
 func (h *host) ownerOf(path []byte, kind resolve.Kind) *front.Route {
 	r, _ := h.choose(path, withoutSession(kind))
 	return r
@@ -316,8 +316,8 @@ func (s *ownerSearch) addClaimant(h *host, c *claimant, last PathSegment, rest [
 	return s.add(c.route)
 }
 
-// restrictedBelow returns the route of path if that route restricts its clients and lies strictly below the first prefix
-// bytes of path. Otherwise it returns nil.
+// restrictedBelow returns the route that matches path, provided that the route has a login or network rule, and that
+// its own path extends beyond path[:prefix]. Otherwise it returns nil.
 func (h *host) restrictedBelow(path []byte, prefix int, kind resolve.Kind) *front.Route {
 	r := h.ownerOf(path, kind)
 	if r == nil || len(r.Path) <= prefix+len("/") || !restrictsClients(r) || !below(path, strings.TrimSuffix(r.Path, "/")) {

@@ -217,7 +217,7 @@ func (t *routes) appendOwnersAt(dst []*front.Route, own *front.Route, host, path
 		}
 	}
 	if balancers == nil {
-		if role == resolve.HostMentioned { // the accept may be bound to an address that this client cannot reach
+		if role == resolve.HostMentioned { // search all hosts, since this client may be unable to reach the accept for that host
 			s.lowestRank = 0
 		}
 		ok = s.searchByName(nil)

@@ -19,7 +19,7 @@ func (ls Reassessment) RoutesOf(c session.Session, own *front.Route) (found *fro
 	if target == "" {
 		return nil, nil
 	}
-	p := ls.anyPortOf[own] // an emulated WebSocket has no connection between two requests
+	p := ls.anyPortOf[own] // a fallback for emulated WebSockets, which have no connection between requests
 	if t := c.Connection(); t != nil {
 		_, p = ls.portAt(t.LocalAddr())
 	}

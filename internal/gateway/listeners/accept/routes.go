@@ -35,7 +35,7 @@ type host struct {
 	bindings      pathTable[binding]
 	claimants     PathTree[claimant]
 	rank          int  // see [rankOf]
-	hasOwnService bool // some binding is not internal
+	hasOwnService bool // the host has a route other than a tunnel endpoint or a balancer's target
 }
 
 type binding struct {
@@ -205,7 +205,7 @@ func matches(accept string, path []byte) bool {
 	return len(path) == len(accept) || strings.HasSuffix(accept, "/") || strings.IndexByte("/;&?", path[len(accept)]) >= 0
 }
 
-// below reports whether a path is that of an accept or lies below it.
+// below reports whether path equals the accept path, or continues it after a slash.
 func below(path []byte, accept string) bool {
 	return len(path) >= len(accept) && string(path[:len(accept)]) == accept && (len(path) == len(accept) || path[len(accept)] == '/')
 }

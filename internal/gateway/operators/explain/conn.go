@@ -43,7 +43,7 @@ func (c *dryConn) Congested() bool {
 	return len(response) > 0 && !bytes.HasPrefix(response, []byte("HTTP/1.1 1"))
 }
 
-// Loop and Move are what a listener expects of its connections.
+// Loop and Move are stubs for the methods that a listener requires of its connections.
 func (*dryConn) Loop() *engine.Loop        { return nil }
 func (*dryConn) Move(*engine.Loop, []byte) {}
 

@@ -62,7 +62,8 @@ func (r *run) hide(c *conf.Service, option, text string) string {
 	return text
 }
 
-// hideRequestHeaders hides the secrets that the request's route and its owners add to lines.
+// hideRequestHeaders redacts, in the header lines, the secret values that are set by the request's route or by any
+// other route whose rules apply to the request.
 func (r *run) hideRequestHeaders(route *front.Route, lines []string) {
 	r.hideHeaders(lines, route.Request.Edit, "kz:request.header.set")
 	if t, _ := r.worker.LastRequest(); t != nil {
