@@ -9,7 +9,7 @@ import (
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 )
 
-// Access is what only the access log needs to know about a session. It is part of snapshots.
+// Access holds the details of a session that only the access log needs. It is saved in snapshots.
 type Access struct {
 	Host, Referrer string
 	Backend        BackendUse
@@ -19,7 +19,7 @@ type Access struct {
 // A BackendUse sums up the attempts to reach a backend for one request or session.
 type BackendUse struct {
 	Addr   netip.AddrPort // Addr is the address of the latest attempt, or zero if there was none.
-	Time   time.Duration  // Time is how long that attempt took to connect, respond or fail, or 0 if unknown.
+	Time   time.Duration  // Time is how long the latest attempt took to connect, respond or fail; 0 if unknown.
 	Errors int
 	Error  string // Error names the latest failure in one word.
 }
@@ -49,7 +49,8 @@ func (w *Worker) LogBackend(client any, u BackendUse) {
 	}
 }
 
-// logRequest records the host, the referrer and the ID of the request that has opened c. Sessions share equal strings.
+// logRequest records the host, the referrer and the ID of the request that has opened c, for the access log. The host
+// and the referrer are interned to save memory.
 func (w *Worker) logRequest(c Session, req *Request) {
 	if _, isInner := w.accesses[c.entry()]; w.Ended == nil || isInner {
 		// A handshake nested in a WebSocket keeps the log fields of the outer request.
@@ -82,8 +83,8 @@ func (w *Worker) accessOf(c Session) *Access {
 // maxLogged bounds a host or a referrer in the access log, in bytes.
 const maxLogged = 256
 
-// Referrer returns the Referer among fields without the parts that may hold secrets: path parameters, the query and the
-// fragment. It returns nil for one with a user name, which RFC 9110 §10.1.3 forbids.
+// Referrer returns the Referer header in fields without the parts that may hold secrets: path parameters, the query and
+// the fragment. It returns nil if the URI has a user name, which RFC 9110 §10.1.3 forbids.
 func Referrer(fields []http1.Field) []byte {
 	uri, _ := http1.Find(fields, "Referer")
 	_, rest, _ := bytes.Cut(uri, []byte("//"))

@@ -21,7 +21,8 @@ func RoutesWithReconnectingClients(ctx context.Context, workers []*Worker) (map[
 	return routes, err
 }
 
-// HasNewStreams reports whether the workers may have a TCP stream that is younger than age.
+// HasNewStreams reports whether any worker has a TCP stream that is younger than age. It also reports true if ctx ends
+// before all workers have been checked.
 func HasNewStreams(ctx context.Context, workers []*Worker, age time.Duration) bool {
 	return !holdsForAll(ctx, workers, func(c Session) bool { return c.entry().Age() >= age || !isStream(c) })
 }
@@ -32,7 +33,7 @@ func isStream(c Session) bool { return c.Kind() == KindBytes || ByteStreamOf(c) 
 // A Group identifies the sessions of one kind at one service.
 type Group struct {
 	Service string
-	Kind    string // Kind is a singular noun for operators, such as "TCP transfer".
+	Kind    string // Kind names the kind of session for operators, in the singular, such as "TCP transfer".
 }
 
 // CountGroups returns the number of sessions in each group that has any.

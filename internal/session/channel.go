@@ -4,8 +4,8 @@ import (
 	"github.com/kzfast/kzfast/wsproto"
 )
 
-// A Channel is a session that carries messages to and from a service: a WebSocket, a resumable or an emulated one, an
-// event stream, a TCP connection or datagrams.
+// A Channel is a session that carries messages to and from a service. It is a plain, resumable or emulated WebSocket,
+// an event stream, a TCP connection or a UDP session.
 type Channel interface {
 	Session
 	// SendFrame sends a message, a message fragment, or one chunk of a frame. It neither modifies nor retains f, so
@@ -15,7 +15,8 @@ type Channel interface {
 	SendShared(m *Shared)
 	// Congested reports whether the send queue is above its high-water mark. Receiver.Drained is called when it has room again.
 	Congested() bool
-	// SetHighWater sets the number of queued bytes above which Over reports true. Zero selects the engine's default.
+	// SetHighWater sets the number of queued bytes above which Congested reports true. Zero selects the engine's
+	// default.
 	SetHighWater(n int)
 	// Pause stops reading from the peer, and Resume continues. Up to one read buffer of data may still be delivered
 	// after Pause.
@@ -33,7 +34,7 @@ type Channel interface {
 	// Follows reports whether the client has asked for position markers, with which it can resume a feed; see
 	// [Positions].
 	Follows() bool
-	// Link returns the WebSocket that carries the session's pings at the moment, or nil.
+	// Link returns the WebSocket connection that currently carries the session, or nil if there is none.
 	Link() Channel
 }
 
@@ -46,17 +47,16 @@ type Receiver interface {
 	Frame(ch Channel, f *wsproto.Frame)
 	// Drained is called when the send queue of ch, which was above its high-water mark, has room again.
 	Drained(ch Channel)
-	// Closed is the last call and comes exactly once. code and reason are
-	// the peer's, or the code that describes how the stream ended; reason is
-	// valid until Closed returns.
+	// Closed is called exactly once, as the last call. code and reason are those that the peer sent; if it sent none,
+	// code describes how the connection ended. reason is valid until Closed returns.
 	Closed(ch Channel, code wsproto.Code, reason []byte)
 
 	// Connected is called when a connection to a backend has been established.
 	Connected(ch Channel)
 	// Pair returns the receiver as a [Pair] if it joins a client to a backend, and nil otherwise.
 	Pair() Pair
-	// IsWaiting reports whether a reload must postpone moving the session, as during a dial. Keep returns the receiver's
-	// snapshot for a binary upgrade, and false if it cannot be saved.
+	// IsWaiting reports whether a reload must postpone moving the session, as during a dial. Snapshot returns the
+	// receiver's state for a binary upgrade, and false if it cannot be saved.
 	IsWaiting() bool
 	Snapshot(p Passage) (snapshot any, ok bool)
 }
@@ -64,7 +64,7 @@ type Receiver interface {
 // Terminal provides the default methods of a [Receiver] that consumes messages itself, and does not proxy them.
 type Terminal struct{}
 
-// Connected does nothing, because such a receiver dials no backend.
+// Connected does nothing, because a receiver that does not proxy dials no backend.
 func (Terminal) Connected(Channel) {}
 
 // Pair returns nil, because the session is not proxied.

@@ -52,8 +52,8 @@ func (e *Entry) CountAsClosing() {
 	}
 }
 
-// Recount counts the open session c against the per-client connection limits of its current route, as after a reload. It
-// stays open even if it exceeds them.
+// Recount counts the open session c against the per-client connection limits of its current route, as after a reload.
+// The session stays open even if it exceeds those limits.
 func Recount(c Session) {
 	e := c.entry()
 	w, limits := e.Worker(), e.Route().Options.Clients
@@ -76,8 +76,8 @@ func Recount(c Session) {
 	e.Hold(&claim)
 }
 
-// Meter returns the token buckets of a session that has no connection of its own to put a [Throttle] on. It returns
-// nil if nothing limits traffic.
+// Meter returns the rate limiter for a session that cannot use a [Throttle] because it has no connection of its own. It
+// returns nil if no rate limit applies.
 func (e *Entry) Meter() *clientlimit.Meter {
 	limits, _ := e.traffic()
 	if limits == nil {

@@ -4,10 +4,10 @@ import "time"
 
 // This file decides how long a peer may take to answer a close. Every kind of session uses a [CloseClock] for that.
 //
-// A peer gets the close timeout, plus the estimated time to process what it was sent (its [Workload]). That time
-// restarts while its host is still receiving data, while the gateway does not read from it, while it sends one long
-// message, and with each reply. Other input earns no time, unless the peer is a client whose upload is being
-// delivered.
+// A peer gets the close timeout, plus the estimated time to process what it was sent (its [Workload]). The timeout
+// restarts while the peer's host is still receiving data, while the gateway does not read from the peer, while the peer
+// sends one long message, and with each reply. Other input does not extend the timeout, unless the peer is a client
+// whose upload is being delivered.
 //
 // A peer that was sent no message has no delivery to confirm, so neither the other end nor a shutdown waits for its
 // timeout.
@@ -16,8 +16,8 @@ const (
 	// MaxReadTime caps the extra wait for a peer's Close frame after the close timeout, if the peer is silent or the other
 	// side no longer awaits it.
 	MaxReadTime = 30 * time.Second
-	// MaxHeldTime caps how long backpressure and a peer's replies may extend the close timeout, since a peer could keep up
-	// both forever.
+	// MaxHeldTime caps how long backpressure and a peer's replies may extend the close timeout. Without it, a peer
+	// could delay the close forever.
 	MaxHeldTime = 10 * time.Minute
 	// MaxBytesInFlight is the most data that can precede a peer's Close frame: the socket buffers of both hosts. A peer
 	// that sends more has ignored our Close frame, so neither backpressure nor a long message extends its timeout.
@@ -45,7 +45,8 @@ type ClosingPeer struct {
 	AwaitsReceipt bool // Bytes sent through a tunnel have not reached the peer's host yet.
 }
 
-// awaiter returns the peer's [Pair] if the other side of it waits for the peer's Close frame, and nil otherwise.
+// awaiter returns the peer's [Pair] if the other side of the proxied session is waiting for the peer's Close frame, and
+// nil otherwise.
 func (p *ClosingPeer) awaiter() Pair {
 	if p.Pair != nil && p.Pair.IsAwaited(p.Channel) {
 		return p.Pair
@@ -83,8 +84,9 @@ func (p *ClosingPeer) isPaused() bool {
 	return p.IsPaused || isThrottled
 }
 
-// A CloseClock is the timeout for a peer's Close frame, which is extended while the peer makes progress. The session calls
-// Look after each [CloseClock.Interval]. The zero value starts at the first such call. Times are those of [Worker.Ticks].
+// A CloseClock is the timeout for a peer's Close frame, which is extended while the peer makes progress. The session
+// must call Check after each [CloseClock.Interval]. The zero value starts at the first call of Check. Times are
+// measured in [Worker.Ticks].
 type CloseClock struct {
 	began    uint32
 	held     uint32 // held is the last time that the network or backpressure delayed the peer; see isHeld.
@@ -114,7 +116,7 @@ func (c *CloseClock) Start(w *Worker, p *ClosingPeer) {
 	}
 }
 
-// Interval returns how long to wait before the next call of Look.
+// Interval returns how long to wait before the next call of Check.
 func (c *CloseClock) Interval() time.Duration { return c.interval }
 
 // WorkloadAtStart returns the estimated time that the peer needed to process its outstanding messages when the close
@@ -136,8 +138,9 @@ func (c *CloseClock) Paused() { c.wasPaused = true }
 // the other gateway enforces a timeout itself.
 func (c *CloseClock) NoteGatewayProgress() { c.hasReported = true }
 
-// Check reports whether the wait for the Close frame of p has timed out. If not, it tells a waiting other side of the
-// proxied session to keep waiting, or acknowledges its close if p was never sent a message.
+// Check reports whether the wait for the Close frame of p has timed out. If it has not, and the other side of the
+// proxied session is waiting for p, Check tells that side to keep waiting. If p was never sent a message, Check answers
+// that side's close on behalf of p instead.
 func (c *CloseClock) Check(w *Worker, p *ClosingPeer) (hasExpired bool) {
 	if !c.isSet || c.side != p.Side {
 		c.Start(w, p)
@@ -176,7 +179,7 @@ func (c *CloseClock) note(now uint32, p *ClosingPeer) {
 func (c *CloseClock) isHeld(now uint32, p *ClosingPeer) bool {
 	wasPaused, wasReceiving := c.wasPaused, c.wasReceiving
 	c.wasPaused, c.wasReceiving = p.isPaused(), p.isReceiving()
-	if c.wasReceiving { // The peer still has to read these bytes, however long ago they were sent.
+	if c.wasReceiving { // Allow time to read the data in flight, however long ago it was sent.
 		c.workload.Reading = max(c.workload.Reading, min(p.Side.EstimateProcessingTime(p.Sent.Volume()).Reading, MaxReadTime))
 	}
 	pausesCount := DurationOf(now-c.began) < MaxHeldTime && c.bytesSinceStart(p) <= MaxBytesInFlight
@@ -224,15 +227,15 @@ func (c *CloseClock) extraTime(p *ClosingPeer, isAwaited, isSilent bool) time.Du
 	case p.IsInFrame:
 		return MaxReadTime
 	case isAwaited && p.Side == BackendSide && p.isBytes():
-		// The client's close has been confirmed already, so nobody would learn of lost data.
+		// Wait longer for a TCP backend: the client's close is already confirmed, so lost data would go unnoticed.
 		return max(c.workload.Total(), min(p.Side.EstimateProcessingTime(Volume{Messages: p.maxReplies()}).Handling, MaxReadTime))
 	case isAwaited:
 	case !isSilent && !p.IsIgnored: // The peer's Close frame may be queued behind an upload.
 		return c.workload.Total() + byteTime(c.bytesSinceStart(p))
 	case !isSilent:
-	case c.wasAwaited: // The other end has given up, and a direct connection would be closed.
+	case c.wasAwaited: // The other side has stopped waiting, which would end a direct connection too.
 		return 0
-	case p.Side == ClientSide: // A client can process what it has read after the connection has closed.
+	case p.Side == ClientSide: // Allow only for reading: a client can process its messages after the close.
 		return c.workload.Reading
 	}
 	return c.workload.Total()
@@ -242,5 +245,5 @@ func (c *CloseClock) extraTime(p *ClosingPeer, isAwaited, isSilent bool) time.Du
 // flight.
 const MaxDiscarded = 4 << 20
 
-// MinBacklogRead is the smallest read, in bytes, which suggests that more small messages are queued behind it.
+// MinBacklogRead is the size in bytes from which a single read suggests that the peer has more data queued.
 const MinBacklogRead = 1 << 10

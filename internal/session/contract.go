@@ -25,11 +25,12 @@ type Session interface {
 
 	// IsWaiting reports whether a reload must postpone moving the session, as while its backend is being dialed.
 	IsWaiting() bool
-	// Reassign moves the session to the route r after a configuration reload. site is the service of r if that tracks upgraded
-	// connections as backend load, and nil otherwise.
+	// Reassign moves the session to the route r after a configuration reload. holder is the service of r if that tracks
+	// upgraded connections as backend load, and nil otherwise.
 	Reassign(r *Route, holder ClaimHolder)
-	// Snapshot returns a snapshot of the session for a binary upgrade, without changing the session. It reports false if the
-	// new process cannot take the session over. kept is nil or a pointer to a type registered with columns.Register.
+	// Snapshot returns a snapshot of the session for a binary upgrade, without changing the session. It reports false
+	// if the new process cannot take the session over. snapshot is nil or a pointer to a type registered with
+	// columns.Register.
 	Snapshot(p Passage) (snapshot any, ok bool)
 	// Evict closes an open session that cannot be passed to the new process in a binary upgrade.
 	Evict()
@@ -39,11 +40,11 @@ type Session interface {
 	// SendSignal sends the client one of the gateway's own control messages, such as the request to reconnect, as a
 	// text message that bypasses the service. It reports false if that is not possible now.
 	SendSignal(text []byte) bool
-	// Detach disconnects a client that can resume its session at a gateway behind this one. It reports whether it did
-	// so.
+	// Detach disconnects the client if its resumable session lives at another gateway, to which this one only forwards
+	// it. The client can then resume over a new connection. Detach reports whether it disconnected the client.
 	Detach(code wsproto.Code) bool
-	// Drain ends the session for a drain or a stop. What the client has sent still reaches the service. It reports false if
-	// the session is closing already.
+	// Drain ends the session for a graceful shutdown. Data that the client has already sent still reaches the service.
+	// Drain reports false if the session is already closing.
 	Drain(code wsproto.Code) bool
 	// Close ends the session after the queued data, and sends the code if the protocol has close codes.
 	Close(code wsproto.Code, reason string)

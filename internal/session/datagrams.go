@@ -34,7 +34,8 @@ func (w *Worker) AcceptDatagramStream(req *Request, r *Route, claim *clientlimit
 	})(req.Client)
 }
 
-// CutDatagrams appends p to partial, calls each for every complete datagram, and returns the remainder.
+// CutDatagrams splits a byte stream into length-prefixed datagrams. partial is the remainder from the previous call,
+// and p is the new input. It passes every complete datagram to the callback each, and returns the new remainder.
 func CutDatagrams(partial, p []byte, each func([]byte)) (rest []byte) {
 	if len(partial) > 0 {
 		partial = append(partial, p...)
@@ -54,7 +55,7 @@ func CutDatagrams(partial, p []byte, each func([]byte)) (rest []byte) {
 	return append(partial[:0], p...)
 }
 
-// SplitDatagrams yields the datagrams that carry a message: several if it exceeds MaxDatagram, and one even if it is empty.
+// SplitDatagrams yields message in pieces of at most MaxDatagram bytes. An empty message yields one empty datagram.
 func SplitDatagrams(message []byte) iter.Seq[[]byte] {
 	return func(yield func([]byte) bool) {
 		for len(message) > MaxDatagram {

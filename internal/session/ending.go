@@ -25,8 +25,8 @@ const (
 type Ending struct {
 	By     Party
 	Why    End
-	Code   wsproto.Code // Code is that of the first Close frame, or 1006. It is meaningless for protocols without such frames.
-	Reason string       // Reason is the text of that Close frame, which the peer may have chosen.
+	Code   wsproto.Code // Code is the first Close frame's code, or 1006. It applies only to WebSockets.
+	Reason string       // Reason is the first Close frame's reason, which the peer may have chosen.
 	Err    error        // Err is nil after an orderly close.
 
 	Incomplete bool // Messages that the gateway had accepted were discarded, or may not have arrived.
@@ -194,8 +194,8 @@ func RecordLimitExceeded(ch Channel, cause error) { ch.entry().Fails(cause) }
 // defaultQueue is the engine's limit for the bytes queued on one connection.
 const defaultQueue = 16 << 20
 
-// fitQueue raises the send queue limit of a backend connection to fit the largest message that a client of r may send.
-// Most messages are streamed, but compressed and emulated ones are written whole.
+// fitQueue raises the send queue limit of a backend connection so that it can hold the largest message that a client of
+// r may send. This is needed for compressed and emulated messages, which are queued whole instead of streamed.
 func fitQueue(backendConn Channel, r *Route) {
 	limit := int(min(2*min(r.Options.Limits.MaxMessage, 1<<30), 1<<31-1))
 	if t := backendConn.Connection(); t != nil && limit > defaultQueue {
@@ -203,10 +203,10 @@ func fitQueue(backendConn Channel, r *Route) {
 	}
 }
 
-// WaitedForFirstReply returns how long a client waited in vain before it left: it sent a little data, such as a login,
-// and received no reply. The result is 0 for any other client.
+// WaitedForFirstReply returns how long a departed client was connected, if it sent a little data, such as a login, and
+// never received a reply. It returns 0 for any other client.
 func WaitedForFirstReply(client any) time.Duration {
-	const closeFrameBytes, maxLoginBytes = 8, 8 << 10 // An upgraded connection counts its Close frames too.
+	const closeFrameBytes, maxLoginBytes = 8, 8 << 10 // The counts of an upgraded connection include Close frames.
 	e := entryOf(client)
 	if e == nil {
 		return 0
@@ -236,8 +236,9 @@ func SessionLifetime(timeout time.Duration, expires time.Time) time.Duration {
 	return left
 }
 
-// ExpiryCloseStatus returns the close code and reason for a session that has reached life, a result of [SessionLifetime]. They tell
-// the client whether the session timeout has passed, or its login has expired before that.
+// ExpiryCloseStatus returns the close code and reason for a session that has reached its maximum age life, as returned
+// by [SessionLifetime]. They tell the client whether the session timeout has passed, or its login has expired before
+// that.
 func ExpiryCloseStatus(life, timeout time.Duration) (code wsproto.Code, reason string) {
 	if life != timeout {
 		return wsproto.CodePolicyViolation, "login expired"

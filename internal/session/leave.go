@@ -57,14 +57,14 @@ type Filter func(Session) bool
 
 func (f Filter) has(c Session) bool { return f != nil && f(c) }
 
-// CloseSome closes up to n open sessions across all workers, except those that spared selects; see [Worker.CloseSome].
-// It is safe for any goroutine, and does not wait.
+// CloseSome closes up to n open sessions across all workers, except those that match the filter spared; see
+// [Worker.CloseSome]. It is safe for any goroutine, and does not wait.
 func CloseSome(workers []*Worker, n int, code wsproto.Code, spared Filter) {
 	postWithQuota(workers, n, func(w *Worker, q *quota) { w.closeSome(q, code, spared) })
 }
 
-// MoveOrCloseSome sheds up to n clients of the workers. Those that support it are asked to reconnect before they disconnect.
-// Others are closed with code, unless spared selects them. It does not wait.
+// MoveOrCloseSome sheds up to n clients of the workers. Clients that support it are asked to open a new connection
+// before they disconnect. The others are closed with code, unless they match the filter spared. It does not wait.
 func MoveOrCloseSome(workers []*Worker, n int, code wsproto.Code, spared Filter) {
 	postWithQuota(workers, n, func(w *Worker, q *quota) {
 		w.moveSome(q, anySession, func() {
@@ -89,7 +89,8 @@ func HasOnlyRequests(ctx context.Context, workers []*Worker) bool {
 	return holdsForAll(ctx, workers, IsRequest)
 }
 
-// HasEmulations reports whether the workers may have an emulated WebSocket. It must not be called on a loop.
+// HasEmulations reports whether any worker has an emulated WebSocket, and also reports true if ctx ends before that is
+// known. It must not be called on a loop.
 func HasEmulations(ctx context.Context, workers []*Worker) bool {
 	return !holdsForAll(ctx, workers, func(c Session) bool { return c.entry().Tally.Carrier != Emulations })
 }
@@ -141,8 +142,8 @@ func IsKicked(c Session) bool { return c.entry().end == ByOperator }
 // IsDrained reports whether the gateway is closing c to shed clients, as in a graceful shutdown.
 func IsDrained(c Session) bool { return c.entry().end == ByDrain }
 
-// CloseMatching closes the open sessions that match selects, HTTP requests included. It is safe for any goroutine;
-// it does not wait.
+// CloseMatching closes the open sessions for which match returns true, including HTTP requests. It is safe for any
+// goroutine, and does not wait.
 func CloseMatching(workers []*Worker, code wsproto.Code, match func(*Worker, Session) bool) {
 	for _, w := range workers {
 		w.Loop.Post(func() {
@@ -217,8 +218,8 @@ func SendBack(ctx context.Context, workers []*Worker, n int, match func(Session)
 	return n - int(q.left.Load()), err
 }
 
-// CountReturnable returns how many open sessions match match and could be made to reconnect by [SendBack]. Plain HTTP
-// requests do not count. It must not be called on a loop.
+// CountReturnable returns the number of open sessions for which match returns true and that [SendBack] could make
+// reconnect. Plain HTTP requests do not count. It must not be called on a loop.
 func CountReturnable(ctx context.Context, workers []*Worker, match func(Session) bool) (int, error) {
 	var n atomic.Int64
 	err := WalkAll(ctx, workers, func(_ *Worker, c Session) bool {
@@ -230,8 +231,8 @@ func CountReturnable(ctx context.Context, workers []*Worker, match func(Session)
 	return int(n.Load()), err
 }
 
-// sendBack makes a client reconnect: by a request if it supports that, and otherwise by closing it with 1012. It reports
-// false if the client was already asked, or cannot be interrupted now.
+// sendBack makes a client reconnect. It sends a request to move if the client supports that, and otherwise closes it
+// with 1012 (service restart). It reports false if the client was already asked, or cannot be interrupted now.
 func (w *Worker) sendBack(c Session) bool {
 	e := c.entry()
 	token, moves := w.moveTokens[e]
@@ -241,8 +242,8 @@ func (w *Worker) sendBack(c Session) bool {
 	return token != askedToMove && w.askToMove(e)
 }
 
-// SendBackNewest makes the n newest clients that match match reconnect, except resumable sessions. A client that returns
-// to this gateway is thus chosen again, and older sessions are left alone.
+// SendBackNewest makes the n newest clients for which match returns true reconnect, except resumable sessions. Choosing
+// the newest means that a client that comes back to this gateway is chosen again, and older sessions are left alone.
 func SendBackNewest(ctx context.Context, workers []*Worker, n int, match func(Session) bool) error {
 	last := LastID()
 	rank := func(c Session) uint32 { return (last - c.entry().id) & (1<<31 - 1) } // IDs wrap around.
@@ -271,8 +272,8 @@ func SendBackNewest(ctx context.Context, workers []*Worker, n int, match func(Se
 // tight reconnect loop if a load balancer keeps sending the client back to this gateway.
 const minDetachAge = time.Second
 
-// DetachSome disconnects up to n clients that can resume their sessions at a gateway behind this one. It is safe for
-// any goroutine, and does not wait.
+// DetachSome disconnects up to n clients whose resumable sessions live at another gateway, so that they resume over new
+// connections; see [Session].Detach. It is safe for any goroutine, and does not wait.
 func DetachSome(workers []*Worker, n int, code wsproto.Code) {
 	postWithQuota(workers, n, func(w *Worker, q *quota) {
 		w.Walk(func(c Session) bool {

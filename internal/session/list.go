@@ -10,7 +10,8 @@ type list struct {
 	cursors []*Cursor // cursors are the iterations in progress, which remove has to adjust.
 }
 
-// pageSize leaves room for the allocator's header in 8 KiB. With 512 entries, a page would take 9,472 bytes.
+// pageSize is the number of sessions in one page of a [list]. It is not 512, so that a page and the allocator's header
+// fit into 8 KiB instead of taking 9,472 bytes.
 const pageSize = 511
 
 func (l *list) at(i int) *Session { return &l.pages[i/pageSize][i%pageSize] }
@@ -28,8 +29,8 @@ func (l *list) add(c Session) {
 	l.n++
 }
 
-// remove takes e off the list. It fills the gap in steps, one for each cursor, so that no iteration skips or repeats a
-// session.
+// remove takes e off the list. It fills the gap by moving one session for each affected [Cursor], so that no iteration
+// in progress skips or repeats a session.
 func (l *list) remove(e *Entry, o *origins) {
 	gap := int(e.index)
 	fillFrom := func(i int) {
@@ -94,7 +95,7 @@ func (e *Entry) IsLink() bool { return e.index == linked }
 // SetLinkOwners sets the additional routes whose rate limits apply to e, the current connection of a resumable session.
 func (e *Entry) SetLinkOwners(owners []*Route) { e.Worker().setOwners(e, owners) }
 
-// Release marks an unlisted connection as ended, without notifying its service.
+// Release marks a connection that is not in the worker's list of sessions as ended, without notifying its service.
 func (e *Entry) Release() {
 	e.marks |= told
 	e.Resumes()

@@ -23,7 +23,7 @@ func MoveToken(r *http1.Request) string {
 	return string(token)
 }
 
-// askedToMove replaces a client's token in Worker.movers once the client has been asked to move.
+// askedToMove replaces a client's token in Worker.moveTokens once the client has been asked to move.
 const askedToMove = ""
 
 // MoveSome asks up to n clients to open a new connection and then close their current one. Only clients that have
@@ -43,8 +43,8 @@ func MoveMatching(workers []*Worker, n int, match func(Session) bool) {
 	postWithQuota(workers, n, func(w *Worker, q *quota) { w.moveSome(q, match, nil) })
 }
 
-// moveSome asks the clients that match the filter to switch to a new connection, until the quota q is used up or all
-// have been asked. It then calls done, match may be nil.
+// moveSome asks the clients for which match returns true to switch to a new connection, until the quota q is used up or
+// all have been asked. It then calls done, unless that is nil.
 func (w *Worker) moveSome(q *quota, match func(Session) bool, done func()) {
 	w.Walk(func(c Session) bool {
 		if e := c.entry(); w.moveTokens[e] != askedToMove && match(c) {

@@ -70,7 +70,7 @@ type Output struct{ bytes, messages meter }
 // Volume returns the total numbers of bytes and messages sent.
 func (o *Output) Volume() Volume { return Volume{o.bytes.count(), o.messages.count()} }
 
-// IsEmpty reports whether no message has been sent, so that there is nothing to confirm.
+// IsEmpty reports whether the peer has not been sent any message.
 func (o *Output) IsEmpty() bool { return o.messages.count() == 0 }
 
 // Add counts the bytes and messages of v as sent, and extends the estimated time that the peer needs to process them. To
@@ -103,8 +103,8 @@ func (o *Output) Workload(w *Worker, to Side) Workload {
 	return Workload{cappedWorkload(o.bytes.left(now, reading)), cappedWorkload(o.messages.left(now, handling))}
 }
 
-// Done returns the part of the peer's estimated processing time that has already elapsed. Snapshots store this rather than
-// the remainder, so that an older snapshot without the field errs towards a longer wait.
+// Done returns the part of the peer's estimated processing time that has already elapsed. Snapshots store this rather
+// than the remaining time, so that an older snapshot without the field results in a longer wait, not a shorter one.
 func (o *Output) Done(w *Worker, to Side) Workload {
 	return to.EstimateProcessingTime(o.Volume()).minus(o.Workload(w, to))
 }
@@ -133,8 +133,7 @@ func (m meter) count() uint64 { return uint64(m >> meterSecondBits) }
 
 func (m *meter) add(n uint64) { *m += meter(n << meterSecondBits) }
 
-// left returns the estimated seconds from now until the peer has processed what it was sent. The second argument caps
-// the result.
+// left returns the estimated seconds from now until the peer has processed what it was sent, but no more than all.
 func (m meter) left(now uint16, all uint64) uint64 {
 	if seconds := uint64(uint16(m) - now); seconds <= maxWorkloadSeconds {
 		return min(seconds, all)
@@ -168,16 +167,17 @@ func (b *busyUntil) add(now uint32, d time.Duration) {
 	*b = busyUntil(now + TicksOf(min(b.left(now)+d, MaxReadTime)))
 }
 
-// A ReadProgress detects whether a slow peer is still reading queued data, which may delay our Ping. TCP acknowledgements
-// prove that only while data is queued, since the kernel sends them for a hung application too.
+// A ReadProgress detects whether a slow peer is still reading queued data, which may delay our Ping. TCP
+// acknowledgements count as progress only while the gateway has a backlog, because the peer's kernel also sends them
+// for a hung application until its buffer is full.
 type ReadProgress struct {
-	mark   uint32    // mark packs the last results of Transport.Backlog: the position, and in bit 0 whether there was a backlog.
+	mark   uint32    // mark is the last position from Transport.Backlog, shifted left; bit 0 is its isBehind.
 	unread busyUntil // unread estimates when the peer will have read the bytes that its kernel has received.
 }
 
-// Check reports whether the peer at t had a backlog at the last call, and has received some of it since. A kernel
-// accepts data in large, rare steps, so each step counts as progress for as long as it may take to read, up to
-// [MaxReadTime].
+// Check reports whether the peer at t had a backlog at the last call, and has received some of it since. The peer's
+// kernel accepts data in large, infrequent steps, so each step counts as progress for as long as the peer may need to
+// read it, up to [MaxReadTime].
 func (r *ReadProgress) Check(w *Worker, t Transport) bool {
 	last, now := *r, w.Ticks()
 	mark, isBehind := t.Backlog()
@@ -193,5 +193,5 @@ func (r *ReadProgress) Check(w *Worker, t Transport) bool {
 	return true
 }
 
-// IsBehind reports whether the peer had a backlog at the last call of Look.
+// IsBehind reports whether the peer had a backlog at the last call of Check.
 func (r *ReadProgress) IsBehind() bool { return r.mark&1 != 0 }

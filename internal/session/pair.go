@@ -14,8 +14,8 @@ type Forwarder interface {
 	// PingPeer returns the channel to which the pings and pongs received on from are forwarded, or nil if there is none
 	// now.
 	PingPeer(from Channel) Channel
-	// Forwarded is called after a control frame or spliced bytes of from have bypassed Frame, so that backpressure can be
-	// applied.
+	// Forwarded is called after a control frame or spliced bytes received on from were forwarded without a call of
+	// Frame, so that the forwarder can still apply backpressure.
 	Forwarded(from Channel)
 }
 
@@ -23,18 +23,19 @@ type Forwarder interface {
 type Pair interface {
 	Forwarder
 
-	// IsAwaited reports whether the other side of the session is waiting for the connection slow to answer a close.
+	// IsAwaited reports whether the other side of the session is waiting for slow, one of the pair's two channels, to
+	// answer a close.
 	IsAwaited(slow Channel) bool
-	// StillClosing tells the peer that began a close to keep waiting for the answer of the connection slow. The waiting peer
-	// may be another gateway, which would otherwise time out.
+	// StillClosing tells the side that began a close to keep waiting, because the other side, slow, has not answered
+	// yet. The waiting side may be another gateway, which would otherwise time out.
 	StillClosing(slow Channel)
-	// AnswerCloseFor answers the other side's close on behalf of the connection slow. It is called if slow was sent
-	// nothing, or if its host has acknowledged all data.
+	// AnswerCloseFor answers one side's close on behalf of the other side, slow. It is called if slow was sent nothing,
+	// or if its host has acknowledged all data.
 	AnswerCloseFor(slow Channel)
 	// Timeout is called when the timer of [Stream.SetTimeout] fires.
 	Timeout(s *Stream)
-	// DiscardBuffered discards the messages that are buffered for a backend, and stops waiting for one. The caller then closes
-	// the client.
+	// DiscardBuffered discards the client messages that are buffered for a backend, and stops waiting for a backend
+	// connection. The caller then closes the client.
 	DiscardBuffered()
 	// OutlastsBackend reports whether the client stays connected and gets another backend if its backend connection is lost.
 	OutlastsBackend() bool
@@ -50,22 +51,26 @@ type Pair interface {
 	// HandshakeAccepted is called with the backend's 101 response, before Connected. The arguments are valid only
 	// during the call.
 	HandshakeAccepted(r *http1.Response, protocol string)
-	// HandshakeRejected is called with a response other than 101, and the body so far. Unless ended is set, it reports
-	// whether it wants more of the body. Closed is called afterwards.
+	// HandshakeRejected is called with a backend's response other than 101, and the body received so far. ended is set
+	// if no more of the body can arrive. Otherwise the result says whether to wait for more. Closed is called
+	// afterwards.
 	HandshakeRejected(r *http1.Response, body []byte, ended bool) (waits bool)
 	// IsQueued reports whether the handshake is queued at a busy backend. The default timeout does not apply while it
 	// is.
 	IsQueued() bool
 }
 
-// A ByteStream is the part of a [Pair] whose client speaks TCP, to this gateway or to one in front of it.
+// A ByteStream is the state of a [Pair] whose client speaks raw TCP, either to this gateway or to another gateway that
+// forwards the stream here.
 type ByteStream interface {
-	// CheckTransfer reports whether the stream is in the middle of a transfer, or waits for the reply to one.
+	// CheckTransfer reports whether the stream is in the middle of a bulk transfer, or is waiting for the reply to such
+	// a transfer.
 	CheckTransfer() bool
 	// Cut closes both sides of the stream, with a TCP reset if a FIN could make truncated data look complete. A
 	// WebSocket side is closed with code. Cut reports false if the stream is already closing.
 	Cut(code wsproto.Code, reason string) bool
-	// CountSpliced records n bytes that the kernel has moved from the side from. CheckTransfer and Cut judge the stream by them.
+	// CountSpliced records that the kernel has spliced n bytes that arrived on from, so that CheckTransfer and Cut take
+	// them into account.
 	CountSpliced(from Channel, n int)
 	// MarkChainedToTCP records that the backend is a gateway whose own backend speaks TCP.
 	MarkChainedToTCP()
@@ -108,7 +113,8 @@ func CutStream(c Session, code wsproto.Code, reason string) bool {
 	return stream != nil && stream.Cut(code, reason)
 }
 
-// SetHolding records whether p holds messages for a backend although its client has left. A stop waits for such pairs.
+// SetHolding records whether p still buffers messages for a backend although its client has disconnected. A shutdown
+// waits for such pairs.
 func (w *Worker) SetHolding(p Pair, isHolding bool) {
 	if isHolding {
 		w.holding[p] = struct{}{}

@@ -6,10 +6,11 @@ import (
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 )
 
-// Positions identify a burst's messages in a feed, so that a client can reconnect to any member without losing messages. A
-// WebSocket client opts in with the header "Kz-Position: STATE" or the query parameter ".kpos=STATE", where STATE is the last
-// position it received, or empty. Its first message is then a marker, U+F0FF "P" TOKEN ID, and another follows each burst.
-// U+F0FF "G" TOKEN MILLISECONDS reports a gap. Other clients receive no markers. Event streams use the ids as event ids.
+// Positions identify the messages of a burst (a batch of broadcast messages) in a feed, so that a client can reconnect
+// to any member without losing messages. A WebSocket client opts in with the header "Kz-Position: STATE" or the query
+// parameter ".kpos=STATE", where STATE is the last position it received, or empty. Its first message is then a marker,
+// U+F0FF "P" TOKEN ID, and another marker follows each burst. U+F0FF "G" TOKEN MILLISECONDS reports a gap. Other
+// clients receive no markers. Event streams send the positions as event IDs.
 type Positions struct {
 	First uint64   // First is the sequence number of the burst's first message.
 	At    int64    // At is when the burst arrived, in Unix milliseconds.
@@ -19,10 +20,10 @@ type Positions struct {
 	Away  time.Duration
 }
 
-// NoPosition stands for a position that has no id yet.
+// NoPosition is the placeholder for a position in a feed that has no ID yet.
 const NoPosition = "-"
 
-// sizeHint estimates the bytes that the ids add in a framing that carries them. p may be nil.
+// sizeHint estimates how many bytes the positions add to the encoded messages. p may be nil.
 func (p *Positions) sizeHint() int {
 	if p == nil {
 		return 0

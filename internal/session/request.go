@@ -30,7 +30,7 @@ type Request struct {
 	Query   []byte        // Query is the raw query string.
 	Fields  []http1.Field // Fields are the request's header fields.
 	Origin  []byte        // Origin is the web origin of the client's page, or nil.
-	ID      string        // ID identifies the request in logs and to backends. It is empty if IDs are off.
+	ID      string        // ID identifies the request in logs and to backends. It is empty if request IDs are disabled.
 
 	// IsOriginClaimed is set if Origin was taken from the URL of a GET request, where any web page can forge it. Such an
 	// origin is not forwarded to backends.
@@ -50,7 +50,7 @@ type Request struct {
 	Owners       []*Route  // Owners are the other routes whose logins and limits apply. It is usually nil.
 	Target       Target    // Target is the requested host and path, or empty for the accept URI itself.
 	WaitingSince time.Time // WaitingSince is when the client began to wait for a [HandshakeFunc], possibly in the previous process. Zero means now.
-	Begun        any       // Begun is the service's state from [HandshakeResponse].Begun, or nil.
+	Begun        any       // Begun is the state that the service returned in [HandshakeResponse].Begun, or nil.
 	Kaazing      bool      // The client used KAAZING's extended handshake, and expects the close codes of KAAZING Gateway.
 }
 

@@ -25,7 +25,7 @@ type Snapshot struct {
 	Access       *Access // Access is nil if there is no access log.
 	Paused       bool    // Reading from the client is paused for backpressure.
 	IsIncomplete bool    // Messages of the session may have been lost.
-	What         any     // What is the protocol's own snapshot, as [Session].Keep returns it.
+	What         any     // What is the protocol-specific state that [Session].Snapshot has returned.
 }
 
 // A Passage carries the connections of one loop from the old process to the new one during a binary upgrade.
@@ -33,8 +33,8 @@ type Passage interface {
 	// Save adds t to the snapshot, and returns the number that identifies it there. It reports false if t cannot be passed
 	// on.
 	Save(t Transport) (number int, ok bool)
-	// Continue restores the connection with that number, and calls open to get its handler. It does not call open if the
-	// connection was not inherited.
+	// Continue restores the connection for which Save returned number, and calls open to get its handler. It does not
+	// call open if the connection was not inherited.
 	Continue(number int, open func(Transport) Handler)
 }
 
@@ -116,7 +116,7 @@ func (r *Route) Resume(ch Channel, snapshot any, p Passage) Receiver {
 func CountRestoredBackend(backendConn, clientConn Channel) {
 	Serves(backendConn, clientConn)
 	backend, client := backendConn.entry(), clientConn.entry()
-	backend.began = client.began // The client's age is a close enough estimate of the connection's.
+	backend.began = client.began // The client's start time is a close enough estimate.
 	if backend.Out.IsEmpty() {
 		// The snapshot may lack the counters, so assume that the backend has yet to read all that the client has sent.
 		backend.In = client.Out.Volume()
@@ -174,7 +174,7 @@ func (w *Worker) RestoreCounters(list []KeptTally, route func(number int) *Route
 	missing := make(map[counterName]int64)
 	heirs := make(map[counterName]*Tally)
 	for _, k := range list {
-		k.Counts.LastFault, k.Counts.LastFaultAt = nil, time.Time{} // Earlier releases saved the time without the error.
+		k.Counts.LastFault, k.Counts.LastFaultAt = nil, time.Time{} // Earlier releases saved a time without an error, so drop it.
 		if k.Fault != "" {
 			k.Counts.LastFault, k.Counts.LastFaultAt = errors.New(k.Fault), k.FaultAt
 		}
@@ -254,7 +254,7 @@ type RequestSnapshot struct {
 	Legacy, Upgrade, Close, Head bool
 	Carrier                      Carrier
 	CORS                         []byte
-	Renewed                      []byte // Renewed has the cookies from an authentication server, since snapshot version 5.
+	Renewed                      []byte // Renewed has the cookies that an authentication server has set (snapshot version 5).
 
 	Took                      time.Duration // Took is how long the request has lasted so far.
 	Recorded                  bool          // The request goes into the access log, with the following fields.
@@ -277,7 +277,7 @@ func CountOrphanedBackend(backendConn Channel, service, accept string) {
 	}
 }
 
-// A Claim counts an upgraded HTTP connection towards the load of its backend, until Left is called.
+// A Claim counts an upgraded HTTP connection towards the load of its backend, until Disconnected is called.
 type Claim interface {
 	Disconnected()
 	// Placement returns which backend the connection uses, for a snapshot.
@@ -295,7 +295,8 @@ type Placement struct {
 // A ClaimHolder is a service that can take over the per-backend load accounting of upgraded HTTP connections after a
 // reload or a binary upgrade.
 type ClaimHolder interface {
-	// RestoreClaim counts a connection of the previous process, whose remote address is peer.
+	// RestoreClaim counts a connection inherited in a binary upgrade towards the load of its backend. peer is the
+	// connection's remote address.
 	RestoreClaim(p Placement, peer netip.AddrPort) Claim
 	// MigrateClaim moves a connection's share of backend load to this service after a reload.
 	MigrateClaim(Claim)

@@ -17,7 +17,7 @@ func (s *Stream) Splice(fd int) int {
 	if to == nil || to.message != nil || to.closing != nil || s.closing != nil {
 		return 0
 	}
-	moved := Unthrottled(to.t).SpliceFrom(fd, math.MaxInt) // A throttle limits only what its client sends.
+	moved := Unthrottled(to.t).SpliceFrom(fd, math.MaxInt) // The throttle can be bypassed, as it limits only input.
 	if moved > 0 {
 		message := Shape{int64(moved), moved, wsproto.OpBinary}
 		s.CountIn(message, 1)

@@ -13,13 +13,14 @@ import (
 // answer is the inner gateway's delivery receipt.
 
 const (
-	// replyTime is how long the replies of a backend are read after its last message, once its client has closed. A reply to
-	// a closed connection would provoke a reset, which destroys the messages that the backend has yet to read.
+	// replyTime is how long the gateway keeps reading a TCP backend's replies after the last message, once the client
+	// has closed. Closing earlier would answer a late reply with a reset, which destroys the messages that the backend
+	// has yet to read.
 	replyTime = 45 * time.Second
 	// shutdownReplyTime is how long a shutdown waits for a closing TCP backend to read the last data sent to it.
 	shutdownReplyTime = 15 * time.Second
-	// backlogTime is how long the answer to a client's Close frame is delayed to deliver pending data from its TCP backend.
-	// The delay is short, because a slow client never catches up with a live feed.
+	// backlogTime is how long the answer to a client's Close frame is delayed to deliver pending data from its TCP
+	// backend. It is short, because a slow client might never catch up with a backend that keeps sending.
 	backlogTime = 2 * time.Second
 )
 
@@ -33,8 +34,8 @@ type streamClosing struct {
 	wasPaused bool          // Reading was paused at some time since the last check.
 }
 
-// HalfClose sends a FIN after the queued data, without waiting for the peer's. It reports false if the transport cannot
-// half-close.
+// HalfClose sends a FIN after the queued data, without waiting for the peer's FIN. It reports false if the transport
+// cannot half-close.
 func (s *Stream) HalfClose() bool { return !s.IsDatagrams() && s.t.CloseWrite() }
 
 // IsUndelivered reports whether sent bytes have yet to reach the peer's host. Through a reverse tunnel, the backend's
@@ -89,7 +90,7 @@ func (s *Stream) Close(code wsproto.Code, _ string) {
 	switch {
 	case code == wsproto.CodeAbnormal && !s.IsDatagrams():
 		reset(s)
-	case isBackend && s.Out.Volume().Bytes == 0: // It may never close, and has no unread bytes that a reset could destroy.
+	case isBackend && s.Out.Volume().Bytes == 0: // The backend may never close, and a reset destroys no data.
 		s.t.CloseFast()
 	case isBackend && mayBeWorking(s):
 		s.beginClosing()
@@ -121,8 +122,8 @@ func (s *Stream) wasSentWithin(d time.Duration) bool {
 
 func since(w *Worker, tick uint32) time.Duration { return DurationOf(w.Ticks() - tick) }
 
-// Confirm completes a close that the peer began. A gateway that has asked for a delivery receipt through a tunnel gets
-// that first.
+// Confirm completes a close that the peer began. If the peer is a gateway that has requested a delivery receipt through
+// a tunnel, Confirm sends the receipt first.
 func (s *Stream) Confirm(string) {
 	if s.AwaitsAnswer() {
 		s.t.Receipts().Confirm()
@@ -145,7 +146,7 @@ func (s *Stream) Revoke(code wsproto.Code, reason string) {
 	}
 }
 
-// Drain closes the stream for a graceful shutdown, and reports true. A proxied TCP stream ends by [ByteStream].Cut
+// Drain closes the stream for a graceful shutdown, and reports true. Proxied TCP streams are closed by [ByteStream].Cut
 // instead.
 func (s *Stream) Drain(code wsproto.Code) bool {
 	s.Close(code, "")
@@ -173,13 +174,13 @@ func (s *Stream) IsLingering() bool {
 // bytes are still in flight.
 func (s *Stream) EOF() {
 	s.Ends(ByClient)
-	if s.AwaitsAnswer() { // A request for a receipt takes the place of a close that we have begun.
+	if s.AwaitsAnswer() { // The peer wants a receipt, so cancel our own close and answer its close instead.
 		s.closing = nil
 		s.t.SetTimeout(0)
 	}
 	switch pair := s.recv.Pair(); {
 	case s.IsReported():
-	case s.closing != nil && s.IsUndelivered(): // The peer may still fail to receive the rest, so check decides.
+	case s.closing != nil && s.IsUndelivered(): // Our last bytes may still be lost, so let check decide later.
 		return
 	case s.closing == nil && pair != nil && pair.ForwardClose(s, wsproto.CodeNormal, nil):
 		return
@@ -227,7 +228,7 @@ func (s *Stream) Timeout() {
 // check polls whether the peer has received all data and the close can finish, since no event reports TCP
 // acknowledgements.
 func (c *streamClosing) check(s *Stream) {
-	c.HasAll = !s.IsUndelivered() // This comes first, because it fails a tunnel's stream that has ended without a receipt.
+	c.HasAll = !s.IsUndelivered() // Call this first: it fails a tunnel stream that ended without a receipt.
 	peer := c.peer(s)
 	switch {
 	case !c.HasAll:

@@ -16,10 +16,10 @@ type StreamSnapshot struct {
 	Datagrams bool
 	Message   any    // Message is the snapshot of an outgoing datagram that is not complete.
 	Framed    bool   // The datagrams travel over a byte stream, with length prefixes.
-	Part      []byte // Part is an incomplete datagram that was read from such a stream.
+	Part      []byte // Part is an incomplete incoming datagram, if Framed is set.
 	Throttle  *ThrottleSnapshot
 	Closing   *streamClosing
-	In, Out   Volume        // In and Out count the traffic of a backend. That of a client is in [Snapshot].
+	In, Out   Volume        // In and Out count a backend's traffic. A client's traffic is in [Snapshot].
 	Done      Workload      // Done estimates how long the backend has spent processing what it was sent.
 	SinceSent time.Duration // SinceSent is the time since the last write to the backend.
 }
@@ -47,7 +47,7 @@ func (k *StreamSnapshot) open(t Transport, recv Receiver) *Stream {
 // Busy reports whether a datagram is incomplete; see [Snapshot.Busy].
 func (k *StreamSnapshot) Busy() bool { return k.Message != nil }
 
-// Snapshot returns a *[StreamSnapshot] snapshot for a binary upgrade, and adds the connection to p. It reports false if the new
+// Snapshot returns a *[StreamSnapshot] for a binary upgrade, and adds the connection to p. It reports false if the new
 // process cannot take the session over.
 func (s *Stream) Snapshot(p Passage) (any, bool) {
 	k, ok := new(StreamSnapshot), true

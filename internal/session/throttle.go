@@ -25,7 +25,7 @@ type Throttle struct {
 	Handler
 	w       *Worker
 	route   *Route        // route is the route whose limits apply, or nil.
-	ws      MessageReader // ws is the handler if that decodes WebSocket frames, and nil otherwise.
+	ws      MessageReader // ws is the handler if it decodes WebSocket frames, and nil otherwise.
 	framing Framing
 	cursor  wsproto.Cursor // cursor tracks the frame boundaries if the handler does not.
 	meter   clientlimit.Meter
@@ -33,7 +33,7 @@ type Throttle struct {
 	held    []byte // held buffers the input that has to wait, which is at most one read.
 	unread  int    // unread counts the trailing bytes that the handler has given back with Postpone.
 	stop    func() // stop cancels the wake-up timer. It is nil if none is set.
-	waiting bool   // The connection is paused for the limit.
+	waiting bool   // The connection is paused by the rate limit.
 	paused  bool   // The handler has paused the connection.
 	eof     bool   // An EOF has arrived, and is delivered after the held bytes.
 	closed  bool   // The connection has been closed, so the handler gets no more bytes.
@@ -43,7 +43,8 @@ type Throttle struct {
 type MessageReader interface {
 	// Cursor returns the decoder's position in the incoming WebSocket frames.
 	Cursor() wsproto.Cursor
-	// IsInflating reports whether the handler is still decompressing a message. It calls [Throttle.Wake] when it is done.
+	// IsInflating reports whether the handler is still decompressing a message. The handler calls [Throttle.Wake] when
+	// it is done.
 	IsInflating() bool
 	// Discards reports whether the handler drops all incoming messages, as it does after Close.
 	Discards() bool
@@ -232,7 +233,7 @@ func (t *Throttle) Wake() {
 	}
 }
 
-// resetPoll is how long a throttled client's reset may go unnoticed.
+// resetPoll is how often a throttled connection is checked for a reset, which goes unnoticed while reading is paused.
 const resetPoll = time.Second
 
 // wakeIn schedules Wake after wait, or for the loop's next turn if wait is 0. It does nothing while the handler
@@ -298,16 +299,16 @@ func (t *Throttle) CloseFast() { t.drop(); t.Transport.CloseFast() }
 // Abort discards the buffered input, and closes the connection at once.
 func (t *Throttle) Abort() { t.drop(); t.Transport.Abort() }
 
-// CloseWrite implements [Transport]. A throttle holds no outgoing bytes.
+// CloseWrite implements [Transport]. It can half-close directly, because a throttle buffers no outgoing bytes.
 func (t *Throttle) CloseWrite() bool { return t.Transport.CloseWrite() }
 
-// Discarded tells the handler that n bytes arrived after Close, and reports whether the connection may stay open.
+// Discarded tells the handler that the bytes p arrived after Close, and reports whether the connection may stay open.
 func (t *Throttle) Discarded(p []byte) bool {
 	h, ok := t.Handler.(interface{ Discarded([]byte) bool })
 	return !ok || h.Discarded(p)
 }
 
-// LingerTime implements engine.Lingerer by asking the handler, if that has the method.
+// LingerTime implements engine.Lingerer by delegating to the handler, if the handler implements it.
 func (t *Throttle) LingerTime() (time.Duration, bool) {
 	if h, ok := t.Handler.(interface{ LingerTime() (time.Duration, bool) }); ok {
 		return h.LingerTime()
@@ -363,7 +364,7 @@ func UnthrottledHandler(h Handler) Handler {
 	return h
 }
 
-// IsThrottling reports whether h is a throttle that has paused its connection for the limit.
+// IsThrottling reports whether h is a [Throttle] that has paused its connection to enforce a rate limit.
 func IsThrottling(h Handler) bool {
 	th, ok := h.(interface{ isWaiting() bool })
 	return ok && th.isWaiting()

@@ -45,12 +45,12 @@ type Loop interface {
 	// RunTime returns the time of the clock that drives timeouts, which stops while the process is suspended. Its results
 	// may only be compared with each other.
 	RunTime() time.Time
-	// Tick changes whenever Now and RunTime do.
+	// Tick returns a counter that changes whenever the results of Now and RunTime change.
 	Tick() uint32
 	// After runs fn on the loop once RunTime has advanced by d. Calling stop cancels it.
 	After(d time.Duration, fn func()) (stop func())
-	// AfterRealTime is like After, but includes time in which the process is suspended, as the expiry of a credential
-	// must.
+	// AfterRealTime is like After, but also counts time in which the process is suspended. Use it for deadlines such as
+	// the expiry of a credential.
 	AfterRealTime(d time.Duration, fn func()) (stop func())
 	// Dial connects without blocking. It calls open before it returns, with a transport that queues writes until it is
 	// connected. The handler's Connected method, if it has one, is called on success, and Closed on failure.

@@ -6,8 +6,8 @@ import (
 	"slices"
 )
 
-// PerTurn is the number of sessions that a long job handles in one turn of a loop. If each takes a write to a
-// socket, the turn lasts about 4 ms.
+// PerTurn is the number of sessions that a long job handles in one iteration of an event loop. With one socket write
+// per session, it keeps the iteration to about 4 ms.
 const PerTurn = 256
 
 // Budget returns how many sessions a long job may handle in this turn of l. That is normally [PerTurn], but the
@@ -24,10 +24,11 @@ func Budget(l Loop) int {
 // worker's loop.
 type Cursor struct {
 	list *list
-	left int // left is the number of sessions not yet returned, which are those below this index.
+	left int // left is the number of sessions not yet returned; they have the indexes 0 to left-1.
 }
 
-// Cursor opens a cursor. It must be read to its end or closed: each open cursor makes Remove a little slower.
+// Cursor starts an iteration over the worker's sessions. The cursor must be read to its end or closed, because each
+// open cursor makes [Worker.Remove] a little slower.
 func (w *Worker) Cursor() *Cursor {
 	l := &w.sessions
 	c := &Cursor{l, l.n}
@@ -48,8 +49,8 @@ func (c *Cursor) Next() Session {
 // Left returns the number of sessions that the cursor has yet to return.
 func (c *Cursor) Left() int { return c.left }
 
-// SkipTo skips sessions until at most left remain. Given the last Left of an earlier cursor, it resumes that
-// iteration: no remaining session is missed, but some others may be returned too.
+// SkipTo skips sessions until at most left remain. Passing the last result of Left from an earlier cursor resumes that
+// cursor's iteration. No session is missed then, but some may be returned again.
 func (c *Cursor) SkipTo(left int) { c.left = max(min(c.left, left), 0) }
 
 // Close ends the iteration. It may be called more than once.
@@ -72,9 +73,9 @@ func (w *Worker) All() iter.Seq[Session] {
 	}
 }
 
-// Walk calls visit for each session until visit returns false. It handles [PerTurn] sessions before it returns, and as
-// many in each later turn of the loop. It then calls done, which may be nil. visit may add and remove sessions. If
-// visit panics, the walk continues with the next session.
+// Walk calls visit for each session until visit returns false, and then calls done, which may be nil. It handles up to
+// [PerTurn] sessions right away, and the same number in each later turn of the loop. visit may add and remove sessions.
+// If visit panics, the walk continues with the next session.
 func (w *Worker) Walk(visit func(Session) bool, done func()) { w.walk(w.Cursor(), visit, done) }
 
 func (w *Worker) walk(cursor *Cursor, visit func(Session) bool, done func()) {

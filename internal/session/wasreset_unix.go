@@ -4,8 +4,8 @@ package session
 
 import "syscall"
 
-// WasReset reports whether the peer has reset the connection, which a read does not show after a FIN. It clears the
-// socket's error, so it returns true only once.
+// WasReset reports whether the peer has reset the connection. It checks the socket's error, because a read does not
+// report a reset that follows a FIN. That clears the error, so WasReset returns true only once.
 func (s *Stream) WasReset() bool {
 	var errno int
 	_ = s.t.Control(func(fd int) (err error) {
