@@ -2,7 +2,8 @@
 // connect, how many connections it may hold, and how fast it may send.
 //
 //	limits := tables.Limits(rules) // once for each service and configuration
-//	exceeded, wait := limits.Screen(addr)
+//	denied := limits.Denies(addr)
+//	wait := limits.Handshake(addr, now)
 //	claim, exceeded := limits.Reserve(addr, user) // after the login
 //	defer claim.Release()
 //
