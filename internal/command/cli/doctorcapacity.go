@@ -10,11 +10,12 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/kzfast/kzfast/internal/admin/api"
+	"github.com/kzfast/kzfast/internal/gateway/check"
 )
 
 // addSizing adds the flags with which 'kzfast doctor' checks this host's capacity instead of querying a gateway.
 func addSizing(c *cobra.Command) {
-	var load PlannedLoad
+	var load check.PlannedLoad
 	flags := c.Flags()
 	flags.Int64Var(&load.Clients, "clients", 0, "check whether this host can hold this `number` of clients")
 	flags.BoolVar(&load.TLS, "tls", false, "with --clients: they use TLS")
@@ -35,12 +36,12 @@ func addSizing(c *cobra.Command) {
 		}
 		t := &talk{cmd: cmd, out: cmd.OutOrStdout(), json: format == "json"}
 		t.colour = terminal(t.out) && os.Getenv("NO_COLOR") == ""
-		return t.printCapacity(ThisHost().Check(load))
+		return t.printCapacity(check.ThisHost().Check(load))
 	}
 }
 
-func (t *talk) printCapacity(results []CapacityResult) (err error) {
-	severities := map[CapacityVerdict]api.Severity{Undecided: api.Info, TooLow: api.Warning}
+func (t *talk) printCapacity(results []check.CapacityResult) (err error) {
+	severities := map[check.CapacityVerdict]api.Severity{check.Undecided: api.Info, check.TooLow: api.Warning}
 	var findings api.List[api.Finding]
 	out := &table{titles: []string{"CHECK", "RESULT", "WHAT"}}
 	for _, r := range results {
@@ -59,8 +60,8 @@ func (t *talk) printCapacity(results []CapacityResult) (err error) {
 	return err
 }
 
-func linesToSet(results []CapacityResult) (text string) {
-	for _, place := range Platforms() {
+func linesToSet(results []check.CapacityResult) (text string) {
+	for _, place := range check.Platforms() {
 		heading := "\n" + string(place) + ":\n"
 		for _, r := range results {
 			if r.Place == place {

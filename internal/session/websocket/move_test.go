@@ -62,8 +62,8 @@ func TestSendAway(t *testing.T) {
 	}
 	movers[0].Data(masked(wsproto.OpClose, true, []byte{3, 0xE8}))
 	movers[0].Handler.Closed(nil)
-	if private(w, "leaving").Int() != 2 || private(w, "movers").Len() != 2 {
-		t.Errorf("%d are leaving, %d can move", private(w, "leaving").Int(), private(w, "movers").Len())
+	if private(w, "leaving").Int() != 2 || private(w, "moveTokens").Len() != 2 {
+		t.Errorf("%d are leaving, %d can move", private(w, "leaving").Int(), private(w, "moveTokens").Len())
 	}
 	w.CloseSome(10, wsproto.CodeGoingAway)
 	if n := told(movers[1:], []byte{0x88, 2, 3, 0xE9}); n != 2 {

@@ -21,7 +21,7 @@ func TestReleaseIsNamed(t *testing.T) {
 		{"client/js/package-lock.json", `"name": "kzfast",\s+"version": "(.*)"`, 2},
 		{"deploy/helm/kzfast/Chart.yaml", `(?:version|appVersion): "?([^\s"]*)`, 2},
 	} {
-		path := filepath.Join("../..", f.file)
+		path := filepath.Join("../../..", f.file)
 		text, err := os.ReadFile(path)
 		if err != nil {
 			t.Fatal(err)

@@ -1,5 +1,5 @@
 //go:build !unix
 
-package cli
+package check
 
 func openFilesLimit() int64 { return 0 }

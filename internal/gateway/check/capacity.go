@@ -1,4 +1,4 @@
-package cli
+package check
 
 import (
 	"context"
@@ -17,7 +17,7 @@ import (
 // This file checks whether a host can hold a number of clients, and says what to set if it cannot.
 // It only reads, and needs no running gateway.
 //
-//	for _, r := range cli.ThisHost().Check(cli.PlannedLoad{Clients: 500_000}) { ... }
+//	for _, r := range check.ThisHost().Check(check.PlannedLoad{Clients: 500_000}) { ... }
 
 // A PlannedLoad is the number and kind of clients that one member is planned to hold.
 type PlannedLoad struct {
