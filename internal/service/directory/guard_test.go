@@ -134,6 +134,20 @@ func TestRenewedSecretIsRefusedAtOnce(t *testing.T) {
 	})
 }
 
+func TestKeyThatAReloadHasReplacedIsStillRefused(t *testing.T) {
+	t.Parallel()
+	dir := tree(t, map[string]string{"first": "SECRET 1", "second": "SECRET 2", "third": "SECRET 3", "a": "a"})
+	var secrets *Secrets
+	var used []string
+	for _, key := range []string{"first", "second", "third"} {
+		secrets, used = NewSecrets(&pathList{paths: []string{filepath.Join(dir, key)}}, secrets), append(used, "/"+key)
+		secrets.Scan()
+		h := newHandler(t, Options{Dir: dir, Secrets: secrets})
+		wantStatus(t, h, 404, used...)
+		wantStatus(t, h, 200, "/a")
+	}
+}
+
 // Rewriting the replaced key stands for the reuse of its inode, which no file system promises.
 func TestFileWithTheInodeOfAFormerSecretIsServed(t *testing.T) {
 	t.Parallel()

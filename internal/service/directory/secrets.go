@@ -93,6 +93,11 @@ func (s *Secrets) Scan() {
 	s.scans.Add(1)
 	began, old := time.Now(), s.index.Load()
 	candidates := make(map[string]candidate, len(old.candidates))
+	for path, c := range old.candidates {
+		if len(c.versions) > 0 { // a key that a reload has taken off the list may still be valid
+			candidates[path] = candidate{isCertain: true, versions: c.versions}
+		}
+	}
 	for _, path := range s.list.Candidates() {
 		candidates[path] = s.examine(path, old.candidates[path])
 	}
