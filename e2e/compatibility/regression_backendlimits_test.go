@@ -43,7 +43,7 @@ func frozenPrimary(serviceType, scheme string) func(*testing.T, string) error {
 		const clients, maximum, interval, patience = 90, 20, 50 * time.Millisecond, 4500 * time.Millisecond
 		r := harness.NewRig(t, 1)
 		standby := harness.NewServer(t, r.Network+".101", greet)
-		primary := listenFrozen(t, r.Network+".100")
+		primary := listenWithShortQueue(t, r.Network+".100").Addr().String()
 		connects := harness.Elements("connect", scheme+"://"+primary+"/", "connect", scheme+"://"+standby.Addr+"/")
 		properties := harness.Props("kz:connect.policy", "in-order", "kz:connect.maximum", harness.Itoa(maximum))
 		// The standby frees each slot at once, since its clients leave after the greeting.
@@ -69,8 +69,45 @@ func frozenPrimary(serviceType, scheme string) func(*testing.T, string) error {
 	}
 }
 
-// listenFrozen returns the address of a server that has a listen queue of 4, and never accepts a connection.
-func listenFrozen(t *testing.T, ip string) string {
+func TestBusyPrimaryKeepsTheClientsThatWaitForIt(t *testing.T) {
+	t.Parallel()
+	// Clients arrive twice as fast as the primary accepts them, so twice its maximum wait for it in the end.
+	const clients, maximum, interval = 90, 20, 50 * time.Millisecond
+	r := harness.NewRig(t, 1)
+	var spilled atomic.Int64
+	standby := harness.NewServer(t, r.Network+".101", func(c net.Conn) {
+		spilled.Add(1)
+		greet(c)
+	})
+	primary := listenWithShortQueue(t, r.Network+".100")
+	go func() {
+		for c, err := primary.Accept(); err == nil; c, err = primary.Accept() {
+			go greet(c)
+			time.Sleep(2 * interval)
+		}
+	}()
+	connects := harness.Elements("connect", "http://"+primary.Addr().String()+"/", "connect", "http://"+standby.Addr+"/")
+	properties := harness.Props("kz:connect.policy", "in-order", "kz:connect.maximum", harness.Itoa(maximum))
+	m := r.Run(0, harness.Svc("app", "http.proxy", "http", "/", connects, properties))
+
+	var all sync.WaitGroup
+	for i := range clients {
+		time.Sleep(interval)
+		all.Go(func() {
+			if err := awaitGreeting(harness.From(r.Network, i), m.Addr(), 30*time.Second); err != nil {
+				t.Errorf("client %d: %v", i, err)
+			}
+		})
+	}
+	all.Wait()
+	// On a slow machine, the dials that hang until pacing begins can use up the maximum for a moment.
+	if n := spilled.Load(); n > maximum/2 {
+		t.Errorf("the standby has got %d of %d clients, although the primary is healthy", n, clients)
+	}
+}
+
+// listenWithShortQueue returns a listener that has a listen queue of 4.
+func listenWithShortQueue(t *testing.T, ip string) net.Listener {
 	t.Helper()
 	l, err := net.ListenTCP("tcp4", &net.TCPAddr{IP: net.ParseIP(ip)})
 	if err != nil {
@@ -84,7 +121,7 @@ func listenFrozen(t *testing.T, ip string) string {
 	if controlErr := raw.Control(func(fd uintptr) { err = syscall.Listen(int(fd), 4) }); controlErr != nil || err != nil {
 		t.Fatal(controlErr, err)
 	}
-	return l.Addr().String()
+	return l
 }
 
 // greet accepts a WebSocket handshake and sends one message. It responds to any other request with 204.

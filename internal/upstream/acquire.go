@@ -107,9 +107,6 @@ func (l *Lease) takeSlot() error {
 		awaitedLookup := p.awaitsLookup.Load()
 		c, shouldWait := p.pickOrRelay(l, policy)
 		switch {
-		case shouldWait && policy == InOrder:
-			a.waitInOrder(c.endpoint)
-			return ErrBusy
 		case shouldWait, c.endpoint == nil && (a.putOnHold() || a.waitsForLookup()):
 			return ErrBusy
 		case c.endpoint == nil && awaitedLookup && !p.awaitsLookup.Load(): // a DNS lookup has finished during the pick

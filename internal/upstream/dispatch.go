@@ -123,7 +123,6 @@ func (q *waitQueue) serveNext(c *cursor, room *pacing.Pacer) *waiter {
 		w.lease.followReload()
 		w.lease.retry.awaitedPacer, w.lease.retry.throttledAt = nil, nil
 		w.err = w.lease.takeSlot()
-		w.recount()
 		switch lane := q.laneOf(&w.lease); {
 		case !errors.Is(w.err, ErrBusy):
 			if w.err == nil && w.lease.retry.reservation == nil && !w.lease.Admission().isHeldBack() { // otherwise the endpoint's pacer limits this dial

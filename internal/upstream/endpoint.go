@@ -42,7 +42,7 @@ type endpointState struct {
 
 	reachability
 	pacer   pacing.Pacer // limits connects and handshakes while the server is overloaded
-	waiters atomic.Int64 // the throttled clients that wait for this endpoint, packed as [slots]
+	waiters atomic.Int64 // the number of throttled clients that wait for this endpoint
 
 	requestErrors, handshakeErrors errorStreak
 

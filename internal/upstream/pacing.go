@@ -43,7 +43,7 @@ func (a Admission) firstPick() *Endpoint {
 	if l.retry == nil || l.retry.chosen == nil {
 		return nil
 	}
-	if policy := l.policy(); policy == Hash || policy == InOrder || a.hasWaitedConnectTimeout() {
+	if l.policy() == Hash || a.hasWaitedConnectTimeout() { // a reload may have changed the policy
 		return nil
 	}
 	isFailing := func(e *Endpoint) bool { return e.streakOf(l).errors.Load() > 0 && e.InRotation() && !e.Drained() }
@@ -92,35 +92,23 @@ func (a Admission) isWindowFull(e *Endpoint) bool {
 
 // awaitsWindow reports whether a paced client should wait for e, rather than go elsewhere, when e is at its limit on
 // concurrent connects. A sticky client waits. With InOrder, the next endpoint may be a standby, so a client waits for
-// one connect timeout first, if the maximum of e has room for it.
+// one connect timeout first, unless e is frozen and its maximum is used up.
 func (a Admission) awaitsWindow(e *Endpoint, policy Policy) bool {
 	if policy == InOrder {
-		return !a.hasWaitedConnectTimeout() && a.fitsUnderMaximum(e)
+		return !a.hasWaitedConnectTimeout() && !a.overfillsFrozen(e)
 	}
 	return policy == Hash
 }
 
-// fitsUnderMaximum reports whether e's connection limit has room for the client, counting the clients that already wait
-// for e. Without pacing each of those would hold a slot for a dial that hangs, and the next client would get a standby.
-func (a Admission) fitsUnderMaximum(e *Endpoint) bool {
+// overfillsFrozen reports whether e has stopped accepting connections, and its leases and the queued clients together
+// exceed its maximum. Without pacing, each queued client would hold a slot for a dial that hangs, and the excess would
+// get a standby. The queue of a backend that is merely busy does not count, since those clients are served soon.
+//
+// A client that has yet to join the queue is not counted, but is checked again as soon as it joins.
+func (a Admission) overfillsFrozen(e *Endpoint) bool {
 	l := a.lease
-	if l.pool.o.Maximum == 0 {
-		return true
-	}
-	isCounted := l.retry != nil && l.retry.chosen != nil && l.retry.chosen.endpointState == e.endpointState
-	return isCounted || !l.isAtMaximum(slots(e.leases.Load()+e.waiters.Load()))
-}
-
-// waitInOrder records that the client waits for e and counts against e's connection limit. If e is nil, the client
-// takes any endpoint with room.
-func (a Admission) waitInOrder(e *Endpoint) {
-	l := a.lease
-	if l.retry == nil || l.pool.o.Maximum == 0 {
-		return
-	}
-	if l.retry.chosen = e; e != nil {
-		l.retry.awaitedPacer = &e.pacer
-	}
+	others := e.leases.Load() + l.pool.queue.slots() - l.slot()
+	return l.isAtMaximum(slots(others)) && e.pacer.IsStalled()
 }
 
 // reserveConnect reserves one of e's concurrent connects if the client is being throttled, and reports false if all are

@@ -85,15 +85,17 @@ func TestPacedWaiterCountsAsLoadAndBlocksNobody(t *testing.T) {
 	})
 }
 
-func TestClientsThatWaitForAPrimaryCountAgainstItsMaximum(t *testing.T) {
+func TestOnlyAFrozenPrimaryCountsWaitersAgainstItsMaximum(t *testing.T) {
+	const frozen = time.Second
 	for name, c := range map[string]struct {
 		options       Options
+		acceptsNone   time.Duration
 		wantAtStandby int
 	}{
-		"full listen queue":          {Options{Maximum: 5}, 3},
-		"limit on handshakes":        {Options{Maximum: 5, Handshakes: 1}, 3},
-		"no maximum":                 {Options{}, 0},
-		"handshakes, but no maximum": {Options{Handshakes: 1}, 0},
+		"frozen":              {Options{Maximum: 5}, frozen, 3},
+		"frozen, no maximum":  {Options{}, frozen, 0},
+		"busy":                {Options{Maximum: 5}, frozen / 2, 0},
+		"limit on handshakes": {Options{Maximum: 5, Handshakes: 1}, frozen, 0},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			r, lp := newRig(t, 2, c.options), new(loop)
@@ -102,6 +104,7 @@ func TestClientsThatWaitForAPrimaryCountAgainstItsMaximum(t *testing.T) {
 			if c.options.Handshakes == 0 {
 				fillWindow(primary)
 			}
+			time.Sleep(c.acceptsNone)
 			var leases [8]Lease
 			atStandby := 0
 			for i := range leases {
@@ -112,10 +115,11 @@ func TestClientsThatWaitForAPrimaryCountAgainstItsMaximum(t *testing.T) {
 				for err == nil && !l.Admission().mayDial() {
 					err = l.Acquire()
 				}
-				switch {
-				case err != nil:
-					l.Admission().Wait(time.Time{}, lp.Post, func(error) {})
-				case l.Endpoint() != primary:
+				if err != nil {
+					l.Admission().Wait(time.Time{}, lp.Post, func(waitErr error) { err = waitErr })
+					lp.Settle()
+				}
+				if err == nil && l.Endpoint() != primary {
 					atStandby++
 					l.Responded(http.StatusSwitchingProtocols)
 				}
@@ -125,9 +129,6 @@ func TestClientsThatWaitForAPrimaryCountAgainstItsMaximum(t *testing.T) {
 			}
 			for i := range slices.Backward(leases[:]) {
 				leases[i].Release()
-			}
-			if n := primary.waiters.Load(); n != 0 {
-				t.Errorf("%s: the primary still counts %d waiters", name, n)
 			}
 		})
 	}

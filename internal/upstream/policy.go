@@ -52,8 +52,7 @@ func (c *candidate) isBetter(than *candidate) bool {
 }
 
 // pick returns the best endpoint of r that l may try, if there is one. Otherwise shouldWait reports whether one may
-// become available, and best is set only if l has to wait for the pacer of that endpoint. A client waits for a healthy
-// endpoint that is full rather than use one of a lower tier.
+// become available. A client waits for a healthy endpoint that is full rather than use one of a lower tier.
 func (p *Pool) pick(r *resolution, l *Lease, policy Policy) (best candidate, shouldWait bool) {
 	if policy != Hash && l.hasCookie() {
 		if c, stays := p.searchPinned(r, l); stays {
@@ -116,7 +115,7 @@ func (c *picker) consider(i int) {
 	case c.policy == Hash: // a sticky client waits for its own endpoint, so limits are checked only after the pick
 		c.best.keepBetter(c.rank(e, isDown), i)
 	case e.isAtLimit(l), a.isPaced() && !a.awaitsWindow(e, c.policy) && a.isWindowFull(e),
-		(c.policy != InOrder || !a.fitsUnderMaximum(e)) && a.isHeldBackBy(e):
+		c.policy != InOrder && a.isHeldBackBy(e):
 		c.someFull = c.someFull || !isDown
 		if !isDown && e.Backend.weight > 0 {
 			c.primaryFull = true
@@ -137,14 +136,14 @@ func (c *picker) result() (best candidate, shouldWait bool) {
 		if c.policy == Hash {
 			c.lease.retry.awaitedPacer = &best.endpoint.pacer
 		}
-		return best, true
+		return candidate{}, true
 	case c.policy == Hash && best.endpoint.isAtLimit(&c.lease): // a sticky client waits for its own endpoint
 		return candidate{}, best.tier < pinnedDown || a.waitsForLastResort()
 	case a.isHeldBackBy(best.endpoint): // a slow endpoint keeps its sticky clients, and does not cause a failover to a standby
 		if c.policy == Hash {
 			c.lease.retry.throttledAt = best.endpoint
 		}
-		return best, true
+		return candidate{}, true
 	case c.primaryFull && best.tier > primary, c.someFull && best.tier > backup:
 		return candidate{}, true
 	}
@@ -191,7 +190,7 @@ func (c *picker) rank(e *Endpoint, isDown bool) candidate {
 		r.weight *= c.slowStartFactor(e)
 		r.score, r.tieBreak = e.scores(policy, r.weight)
 		if policy == LeastConnections { // clients that pacing has queued for e count as its connections
-			r.score += float64(slots(e.waiters.Load()).all()) / r.weight
+			r.score += float64(e.waiters.Load()) / r.weight
 		}
 		if policy == LeastConnections && e.streakOf(l).isSkipped(l.pool) {
 			r.score += failingPenalty

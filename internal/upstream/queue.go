@@ -56,10 +56,13 @@ const (
 // Waiting returns the number of clients in the wait queue.
 func (p *Pool) Waiting() int { return int(p.queue.length.Load()) }
 
+// slots returns the number of waiters, packed as [slots].
+func (q *waitQueue) slots() int64 { return q.framed.Load()<<framedShift + q.length.Load() }
+
 func (q *waitQueue) count(w *waiter, delta int64) {
 	q.length.Add(delta)
 	if w.chosen != nil {
-		w.chosen.waiters.Add(delta * w.lease.slot())
+		w.chosen.waiters.Add(delta)
 	}
 	if w.lease.framed {
 		q.framed.Add(delta)

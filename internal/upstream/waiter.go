@@ -51,21 +51,6 @@ func (w *waiter) mayDialAt(now time.Time) bool {
 	return !now.Before(w.notBefore) && runclock.Until(w.deadline()) > 0
 }
 
-// recount updates the endpoints' counts of waiters if w now waits for a different endpoint. The caller must hold
-// waitQueue.mu.
-func (w *waiter) recount() {
-	from, to := w.chosen, w.lease.retry.chosen
-	if from == to {
-		return
-	}
-	if from != nil {
-		from.waiters.Add(-w.lease.slot())
-	}
-	if w.chosen = to; to != nil {
-		to.waiters.Add(w.lease.slot())
-	}
-}
-
 // reportLimit calls Options.OnLimit if w was queued at a configured limit. It is called when w leaves the queue without
 // an endpoint.
 func (w *waiter) reportLimit() {
