@@ -78,7 +78,7 @@ var httpProxyType = &serviceType{
 			means("inject", mode.Inject), means("ignore", mode.Ignore), means("exclude", mode.Exclude)).breaking("S-9", "S-9").since(Defaults14, "inject", firstHop),
 		forwardedHeaderRow,
 		oneOf("kz:errors", "standard", "Status for backend failures: 502, 503 or 504 by cause, or (`compat`) always 504", means("standard", false), means("compat", true)),
-		row("kz:connect.timeout", Interval, "10 s", "Timeout for connecting to the backend. If written, it also extends the 5 s of a TLS handshake").zeroIsDefault(),
+		row("kz:connect.timeout", Interval, "10 s", "Timeout for connecting to the backend. If written, it can [extend](backend-connections.md#slow-tls-handshakes) a TLS handshake").zeroIsDefault(),
 		row("kz:response.timeout", Interval, "60 s", "Timeout for the backend's response headers, and for it to read more of a request body. 0 disables it, and is the default for gRPC backends").reading(timeLimit),
 		pingIntervalRow, pingTimeoutRow,
 		requestBufferRow,

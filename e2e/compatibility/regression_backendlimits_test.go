@@ -31,6 +31,9 @@ func TestReleasesRegressionsInBackendLimits(t *testing.T) {
 		brokenIn180("frozen primary of an http.proxy", frozenPrimary("http.proxy", "http")),
 		brokenIn180("slow TLS", slowTLS()),
 		brokenIn180("slow TLS with handover", slowTLS("kz:handover", "any-end")),
+		brokenIn180("slow TLS at both backends", func(t *testing.T, program string) error {
+			return twoTLSBackends(t, program, 7*time.Second, 7*time.Second)
+		}),
 		brokenIn180("slow TLS through a relay", slowTLSThroughRelay),
 		brokenIn180("member at its maximum", memberAtItsMaximum),
 	)
@@ -171,6 +174,30 @@ func slowTLSThroughRelay(t *testing.T, program string) error {
 	return awaitGreeting(harness.Plain, r.Members[0].Addr(), 30*time.Second)
 }
 
+// A backend whose TLS handshake hangs must not hold a client for the connect timeout while another is healthy.
+func TestClientLeavesAFrozenTLSBackendBeforeTheConnectTimeout(t *testing.T) {
+	t.Parallel()
+	if err := twoTLSBackends(t, harness.Kzfast(t), time.Hour, 0); err != nil {
+		t.Error(err)
+	}
+}
+
+// twoTLSBackends sends a client to a primary and a standby that delay their TLS handshakes. The client gives up long
+// before kz:connect.timeout.
+func twoTLSBackends(t *testing.T, program string, primaryDelay, standbyDelay time.Duration) error {
+	t.Helper()
+	r := harness.NewRig(t, 1)
+	primaryIP, standbyIP := r.Network+".100", r.Network+".101"
+	certificate, security := makeTrustedCertificate(t, primaryIP, standbyIP)
+	primary := serveSlowTLS(t, primaryIP, certificate, primaryDelay)
+	standby := serveSlowTLS(t, standbyIP, certificate, standbyDelay)
+	connects := harness.Elements("connect", "https://"+primary.Addr+"/", "connect", "https://"+standby.Addr+"/")
+	properties := harness.Props("kz:connect.policy", "in-order", "kz:connect.timeout", "60 s")
+	r.Members[0].Program = program
+	m := r.Run(0, harness.Svc("app", "http.proxy", "http", "/", connects, properties)+security)
+	return awaitGreeting(harness.Plain, m.Addr(), 30*time.Second)
+}
+
 const slowConnect = "<connect>https://backend.test/</connect>"
 
 func transportTo(addr string) string {
@@ -180,16 +207,31 @@ func transportTo(addr string) string {
 // startSlowTLS starts a backend.test that delays each TLS handshake. It also returns the element that trusts it.
 func startSlowTLS(t *testing.T, ip string, delay time.Duration) (_ *harness.Server, security string) {
 	t.Helper()
-	store, authority := harness.MakeCertificate(t, "backend.test")
+	certificate, security := makeTrustedCertificate(t, "backend.test")
+	return serveSlowTLS(t, ip, certificate, delay), security
+}
+
+func makeTrustedCertificate(t *testing.T, hosts ...string) (_ tls.Certificate, security string) {
+	t.Helper()
+	store, authority := harness.MakeCertificate(t, hosts...)
 	certificate, err := tls.LoadX509KeyPair(store, store)
 	if err != nil {
 		t.Fatal(err)
 	}
 	e := harness.Elements
+	return certificate, e("security", e("truststore", e("file", authority)))
+}
+
+func serveSlowTLS(t *testing.T, ip string, certificate tls.Certificate, delay time.Duration) *harness.Server {
+	t.Helper()
 	return harness.NewServer(t, ip, func(c net.Conn) {
-		time.Sleep(delay)
-		greet(tls.Server(c, &tls.Config{Certificates: []tls.Certificate{certificate}}))
-	}), e("security", e("truststore", e("file", authority)))
+		select {
+		case <-time.After(delay):
+			greet(tls.Server(c, &tls.Config{Certificates: []tls.Certificate{certificate}}))
+		case <-t.Context().Done():
+			_ = c.Close()
+		}
+	})
 }
 
 // memberAtItsMaximum fills one member of three, whose next clients wait in vain. Its backend is healthy.

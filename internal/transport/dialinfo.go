@@ -17,6 +17,8 @@ type DialInfo struct {
 	// IsProbe marks a health check or another query of the gateway itself. It is not counted as a connection, and only
 	// its caller times it out.
 	IsProbe bool
+	// HasAlternative says that another healthy server can take the client, so the TLS handshake gets no extra time.
+	HasAlternative bool
 	// Pacing is this dial's slot in the server's limit on concurrent dials. It is valid for one dial; see [DialInfo.WithoutPacing].
 	Pacing pacing.Ticket
 }

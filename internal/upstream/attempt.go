@@ -129,10 +129,11 @@ func (a Attempt) Fail(f Failure, err error) {
 // goes through another gateway. The result already counts against the limit on concurrent connects, so the caller must dial
 // exactly once with it.
 func (l *Lease) DialInfo(direct session.Path) session.DialInfo {
+	a := l.Admission()
 	if r := l.endpoint.relay; r != nil {
-		return session.DialInfo{Addr: r.Via, Path: r.Path}
+		return session.DialInfo{Addr: r.Via, Path: r.Path, HasAlternative: a.hasAlternative()}
 	}
-	return session.DialInfo{Addr: l.endpoint.Addr, Path: direct, Pacing: l.Admission().ticket()}
+	return session.DialInfo{Addr: l.endpoint.Addr, Path: direct, Pacing: a.ticket(), HasAlternative: a.hasAlternative()}
 }
 
 // A DialFunc connects to the endpoint of a lease. It may block.

@@ -1,9 +1,11 @@
 package upstream
 
 import (
+	"cmp"
 	"errors"
 	"time"
 
+	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/util/monotonic"
 )
 
@@ -89,6 +91,45 @@ func (d DroppedProbe) Unwrap() error { return d.Err }
 // for a running backend whose probes never pass.
 func (p *Pool) toleratesProbe(e *Endpoint, err error) bool {
 	_, isDropped := errors.AsType[DroppedProbe](err)
-	takesClients := func(other *Endpoint) bool { return other.InRotation() && !other.Drained() }
 	return isDropped && !e.hasOther(p.Endpoints(), takesClients)
+}
+
+// takesClients reports whether e is healthy and not drained.
+func takesClients(e *Endpoint) bool { return e.InRotation() && !e.Drained() }
+
+// A TLS handshake that hangs may be slow or frozen. While another healthy endpoint can take the client, the default
+// timeout ends it, so that a frozen backend costs a client only seconds. Otherwise it gets a configured connect
+// timeout, so that a slow backend still serves.
+
+// hasAlternative reports whether the client would get another healthy endpoint at once if its dial timed out.
+func (a Admission) hasAlternative() bool {
+	l := a.lease
+	p := l.pool
+	if p.connectTimeout <= session.DialTimeout { // there is no extra time to withhold
+		return false
+	}
+	r := cmp.Or(l.retry, &retryState{})
+	mayGetSameAgain := l.IsSticky() || l.healthyOnly
+	if r.bound != nil || mayGetSameAgain && r.hasAttempted() {
+		return false
+	}
+	isFree := func(e *Endpoint) bool {
+		return takesClients(e) && !r.hasFailed(e) && !r.hasSkipped(e) && !e.isAtLimit(l)
+	}
+	if l.endpoint.IsRelayed() {
+		mayRelayAgain := r.relayFailures+relayTimeoutCost < relayAttempts
+		return mayRelayAgain && l.endpoint.hasOther(p.relayedEndpoints().endpoints, isFree)
+	}
+	return l.endpoint.hasOther(p.Endpoints(), isFree)
+}
+
+// probeTimeout returns the time for a probe of e. Unless it is an active check, it gets extra time for a TLS handshake
+// only where a client would.
+func (h *healthChecker) probeTimeout(e *Endpoint) time.Duration {
+	p := h.pool()
+	timeout := cmp.Or(p.o.ProbeTimeout, defaultProbeTimeout)
+	if timeout > defaultProbeTimeout && !p.o.ActiveChecks && e.hasOther(p.Endpoints(), takesClients) {
+		return defaultProbeTimeout
+	}
+	return timeout
 }

@@ -29,7 +29,7 @@ type probeResult struct {
 // probe runs one health check of e, and records and returns the result. generation is e.probe.generation at its start.
 func (h *healthChecker) probe(e *Endpoint, generation int, why probeRequest) error {
 	r := probeResult{why: why, generation: generation, began: time.Now()}
-	r.err = h.callProbe(e, cmp.Or(h.pool().o.ProbeTimeout, defaultProbeTimeout))
+	r.err = h.callProbe(e, h.probeTimeout(e))
 	if h.ctx.Err() != nil {
 		return r.err
 	}

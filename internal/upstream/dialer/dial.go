@@ -39,7 +39,7 @@ type Path struct {
 	TLS      *TLS            // the TLS client configuration; nil for no TLS
 	Wide     bool            // the connection carries many clients; see [engine.ListenOptions]
 	// TLSTimeout limits the TLS handshake with the backend, even if a relaying member performs it. 0 means the default.
-	// See [Path.UseTLS].
+	// It does not apply to a dial with DialInfo.HasAlternative. See [Path.UseTLS].
 	TLSTimeout time.Duration
 	// Relay, if set, makes the connection go through another member, which connects to the backend. The dialed address
 	// is then that member's, and the path that Relay returns replaces Sources, Proxy, Preamble and TLS.
@@ -72,9 +72,15 @@ func Dial(l *engine.Loop, to session.DialInfo, open func(session.Transport) sess
 		p = to.Path.(*Path)
 	}
 	s := stack{path: p, preamble: to.Preamble, client: to.Client, isProbe: to.IsProbe, pacing: to.Pacing, open: open}
-	if p.Relay != nil {
+	tlsTimeout := p.TLSTimeout
+	if to.HasAlternative {
+		tlsTimeout = 0
+	}
+	if p.Relay == nil {
+		s.extraTLSTime = max(tlsTimeout-session.DialTimeout, 0)
+	} else {
 		s.path, s.relayRequest = p.Relay.Request(to.Preamble)
-		s.preamble, s.relayTimeout = nil, session.DialTimeout+p.TLSTimeout
+		s.preamble, s.relayTimeout = nil, session.DialTimeout+tlsTimeout
 	}
 	if p.Network == UDP {
 		to.Pacing.Cancel()
@@ -95,6 +101,7 @@ type stack struct {
 	preamble     []byte
 	relayRequest []byte        // the request to send to a relaying member; nil without a relay
 	relayTimeout time.Duration // how long the relaying member may take to connect to the backend
+	extraTLSTime time.Duration // for the TLS handshake with the backend, beyond the default
 	client       netip.AddrPort
 	isProbe      bool
 	pacing       pacing.Ticket

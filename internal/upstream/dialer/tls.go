@@ -29,10 +29,7 @@ type TLS struct {
 // NewTLS returns a TLS client that uses config. roots is called for each connection to get the trusted CAs, and onHandshake
 // is called with the result of each handshake. Both may be nil.
 func NewTLS(config *tls.Config, roots func() *x509.CertPool, onHandshake func(error)) *TLS {
-	return newTLS(config, engine.HandshakeOptions{Client: true, Roots: roots}, onHandshake)
-}
-
-func newTLS(config *tls.Config, o engine.HandshakeOptions, onHandshake func(error)) *TLS {
+	o := engine.HandshakeOptions{Client: true, Roots: roots}
 	probeOptions := o
 	probeOptions.IsProbe = true
 	return &TLS{engine.NewHandshaker(config, o), onHandshake, sync.OnceValue(func() *engine.Handshaker {
@@ -40,20 +37,20 @@ func newTLS(config *tls.Config, o engine.HandshakeOptions, onHandshake func(erro
 	})}
 }
 
-// UseTLS makes connections over p use TLS, with config and roots as in [NewTLS]. timeout limits the handshake, but is
-// raised to at least [session.DialTimeout]: a short connect timeout is meant to detect a dead host, and must not fail a
+// UseTLS makes connections over p use TLS, with config and roots as in [NewTLS]. timeout becomes [Path.TLSTimeout] if
+// it is longer than [session.DialTimeout]: a short connect timeout is meant to detect a dead host, and must not fail a
 // busy one.
 func (p *Path) UseTLS(config *tls.Config, roots func() *x509.CertPool, timeout time.Duration) {
 	if timeout > session.DialTimeout {
 		p.TLSTimeout = timeout
 	}
-	p.TLS = newTLS(config, engine.HandshakeOptions{Client: true, Roots: roots, Timeout: p.TLSTimeout}, nil)
+	p.TLS = NewTLS(config, roots, nil)
 }
 
 // bufferUntilReady creates the caller's handler with open, on a transport that buffers its writes until the connection is ready. If
 // tlsClient is set, that is after the TLS handshake. Otherwise it is when Connected or done is called on the result.
 func (k stack) bufferUntilReady(c *engine.Conn, tlsClient *TLS, open opener) *handshakingConn {
-	s := &handshakingConn{Conn: c, isProbe: k.isProbe, pacing: k.pacing, dialed: time.Now()}
+	s := &handshakingConn{Conn: c, isProbe: k.isProbe, pacing: k.pacing, dialed: time.Now(), extraTime: k.extraTLSTime}
 	if tlsClient != nil {
 		if s.client = *tlsClient; k.isProbe {
 			s.client.handshaker = tlsClient.probeHandshaker()
@@ -89,9 +86,10 @@ type handshakingConn struct {
 	timeout    time.Duration // the timeout that the caller's handler has set, which is applied again after the handshake
 	paused     bool          // the caller's handler has paused reading, which takes effect after the handshake
 
-	isProbe bool // the connection is a health probe, which only its caller may time out
-	pacing  pacing.Ticket
-	dialed  time.Time
+	isProbe   bool // the connection is a health probe, which only its caller may time out
+	pacing    pacing.Ticket
+	dialed    time.Time
+	extraTime time.Duration // how much longer the handshake may take once its default timeout has passed
 }
 
 // Connected implements [engine.Connected]. It starts the TLS handshake, or without TLS hands the connection to the
@@ -146,11 +144,14 @@ func (s *handshakingConn) Closed(err error) {
 	s.handler.Closed(err)
 }
 
-// Timeout implements [session.Handler]. It aborts the connection, unless that is a health probe or seems to be waiting
-// in the server's listen queue.
+// Timeout implements [session.Handler]. It aborts the connection, unless that is a health probe, has extra time, or
+// seems to be waiting in the server's listen queue.
 func (s *handshakingConn) Timeout() {
 	switch {
 	case s.isProbe:
+	case s.tlsStarted && s.extraTime > 0:
+		s.Conn.SetTimeout(s.extraTime)
+		s.extraTime = 0
 	case s.pacing.IsQueued(time.Since(s.dialed)):
 		s.Conn.SetTimeout(time.Second)
 	default:
