@@ -38,10 +38,10 @@ func (q *waitQueue) onTimer() {
 
 // A dispatchScope selects the waiters that serveAndUnlock tries to serve. The zero value selects all.
 type dispatchScope struct {
-	first     *waiter       // if set, only this waiter and those behind it in its lane are tried
-	isAlone   bool          // only the waiter in the field first is tried, and none behind it
+	first     *waiter       // if set, only this waiter and the later ones in its lane are tried
+	isAlone   bool          // only the waiter in the field first is tried, and no later ones
 	onlyPacer *pacing.Pacer // if set, only waiters that can use this pacer are tried, until its window is full
-	isTimer   bool          // also try the oldest clients at a handshake limit, which a long wait lets them bypass
+	isTimer   bool          // also try the oldest clients at a handshake limit, since they may bypass it after a long wait
 }
 
 // cursor returns an iterator over the waiters of n that s selects. It runs oldest first, or newest first if the wait is
@@ -125,7 +125,7 @@ func (q *waitQueue) serveNext(c *cursor, room *pacing.Pacer) *waiter {
 		w.err = w.lease.takeSlot()
 		switch lane := q.laneOf(&w.lease); {
 		case !errors.Is(w.err, ErrBusy):
-			if w.err == nil && w.lease.retry.reservation == nil && !w.lease.Admission().isHeldBack() { // otherwise the endpoint's pacer limits this dial
+			if w.err == nil && w.lease.retry.reservation == nil && !w.lease.Admission().isHeldBack() { // count only dials that no endpoint throttles already
 				w.lease.dequeued = true
 				q.connecting++
 			}

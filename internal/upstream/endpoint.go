@@ -32,7 +32,7 @@ type endpointState struct {
 	slowStart atomic.Int64            // when the endpoint's slow start began, in monotonic nanoseconds; 0 if none is in progress
 	nextLease atomic.Int64            // when the rate limit allows the next lease, in monotonic nanoseconds
 
-	longLivedTurn atomic.Uint64 // the same as turn, for the policy longLivedRoundRobin
+	longLivedTurn atomic.Uint64 // a second round-robin counter, used by the policy longLivedRoundRobin
 	nextViewLease atomic.Int64  // when the rate limit next admits a client of the internal WebSocket proxy, if limited separately
 
 	lastDrained atomic.Int64 // when the endpoint was last seen both drained and missing from DNS, in Unix nanoseconds

@@ -10,7 +10,8 @@ import (
 )
 
 // retestTime is the minimum time between two rounds of probes after an outage of all endpoints. Sticky clients stay
-// with their endpoint during a round. It is long enough for a probe with a TLS handshake, or the 300 ms of a TCP probe.
+// with their endpoint during a round. The time is long enough for a TCP probe, which takes 300 ms, or for a TLS
+// handshake.
 const retestTime = time.Second
 
 // onLastResort records that a client has connected to e although e is down.
@@ -25,7 +26,7 @@ func (p *Pool) onLastResort(e *Endpoint) {
 }
 
 // retestIfAllDown probes all endpoints again when one responds after a total outage, since the others may be back too.
-// They keep their sticky clients meanwhile, or all clients would move to the one that responds first.
+// Sticky clients stay with their endpoints meanwhile, or they would all move to the endpoint that responds first.
 func (p *Pool) retestIfAllDown() {
 	now, previous := time.Now(), p.retestUntil.Load()
 	until := monotonic.Nanos(now.Add(retestTime))
@@ -68,11 +69,11 @@ func (a Admission) waitsForLastResort() bool {
 	if a.isPaced() || a.isHeldBack() { // clients are throttled only while the backend accepts connections
 		return true
 	}
-	if l.retry.wasOnHold() { // such a client considers only endpoints that accept connections again
+	if l.retry.wasOnHold() { // a client on hold waits only for endpoints that accept connections again
 		return true
 	}
-	// Waiting helps only with active health checks, where an endpoint that is down may still serve clients and free their slots.
-	// Without them, its slots are taken by dials that hang.
+	// Wait only if the pool has active health checks. An endpoint that fails those may still serve clients, and so free
+	// its slots. Without them, the slots of an endpoint that is down are taken by dials that hang.
 	return l.pool.o.ActiveChecks && l.Err() == nil
 }
 
@@ -97,15 +98,15 @@ func (p *Pool) toleratesProbe(e *Endpoint, err error) bool {
 // takesClients reports whether e is healthy and not drained.
 func takesClients(e *Endpoint) bool { return e.InRotation() && !e.Drained() }
 
-// A TLS handshake that hangs may be slow or frozen. While another healthy endpoint can take the client, the default
-// timeout ends it, so that a frozen backend costs a client only seconds. Otherwise it gets a configured connect
-// timeout, so that a slow backend still serves.
+// A backend that does not complete a TLS handshake may be slow or frozen. While another healthy endpoint can take the
+// client, the handshake gets only the default timeout, so that a frozen backend delays the client by just seconds.
+// Otherwise it gets the longer configured connect timeout, so that a slow backend can still serve the client.
 
 // hasAlternative reports whether the client would get another healthy endpoint at once if its dial timed out.
 func (a Admission) hasAlternative() bool {
 	l := a.lease
 	p := l.pool
-	if p.connectTimeout <= session.DialTimeout { // there is no extra time to withhold
+	if p.connectTimeout <= session.DialTimeout { // the result matters only if the connect timeout exceeds the default
 		return false
 	}
 	r := cmp.Or(l.retry, &retryState{})
@@ -123,8 +124,8 @@ func (a Admission) hasAlternative() bool {
 	return l.endpoint.hasOther(p.Endpoints(), isFree)
 }
 
-// probeTimeout returns the time for a probe of e. Unless it is an active check, it gets extra time for a TLS handshake
-// only where a client would.
+// probeTimeout returns the timeout for a probe of e. As for a client's TLS handshake, a timeout above the default
+// applies only if no other endpoint is healthy. Active health checks always get their configured timeout.
 func (h *healthChecker) probeTimeout(e *Endpoint) time.Duration {
 	p := h.pool()
 	timeout := cmp.Or(p.o.ProbeTimeout, defaultProbeTimeout)

@@ -30,7 +30,7 @@ func (a Admission) beginPacing(since time.Time) {
 		l.retryState().pacedSince = since
 		l.pool.queue.hasPaced.Store(true)
 	}
-	if policy := l.policy(); policy != InOrder && policy != Hash { // these two policies pick the same endpoint again anyway
+	if policy := l.policy(); policy != InOrder && policy != Hash { // remember the pick, except under these two policies, which would repeat it anyway
 		l.retry.chosen = l.endpoint
 	}
 }
@@ -90,9 +90,9 @@ func (a Admission) isWindowFull(e *Endpoint) bool {
 	return a.isPaced() && e.hasWindow() && e.pacer.IsFull()
 }
 
-// awaitsWindow reports whether a paced client should wait for e, rather than go elsewhere, when e is at its limit on
-// concurrent connects. A sticky client waits. With InOrder, the next endpoint may be a standby, so a client waits for
-// one connect timeout first, unless e is frozen and its maximum is used up.
+// awaitsWindow reports whether a throttled client should wait for e, rather than go elsewhere, when e is at its limit
+// on concurrent connects. A sticky client always waits. With InOrder, the next endpoint may be a standby, so a client
+// waits for up to one connect timeout, unless e is frozen and has reached its connection limit.
 func (a Admission) awaitsWindow(e *Endpoint, policy Policy) bool {
 	if policy == InOrder {
 		return !a.hasWaitedConnectTimeout() && !a.overfillsFrozen(e)
@@ -188,8 +188,8 @@ func (a Admission) releaseIfDropped(err error) bool {
 // once a second, so this allows for one lost probe and a late sample.
 const aliveWithin = 3 * time.Second
 
-// isStalled reports whether err is the connect timeout of a paced client at a backend whose host is alive: its process
-// is frozen, or takes that long for each connection.
+// isStalled reports whether err is the connect timeout of a throttled client at a backend whose host is alive. The
+// backend's process is then frozen or extremely slow.
 func (a Admission) isStalled(err error) bool {
 	silentFor := a.lease.pool.o.SilentFor
 	if !a.isPaced() || !isConnectTimeout(err) {
@@ -281,7 +281,7 @@ func (p *Pool) RejectPaced() (undo func()) {
 
 // HasQueuedHandshakes reports whether some clients have no connection yet to an endpoint whose listen queue has just overflowed.
 func (p *Pool) HasQueuedHandshakes() bool {
-	const recently = 10 * time.Second // a dial that the overflow has delayed has timed out by then
+	const recently = 10 * time.Second // by then, any dial that the overflow has delayed has timed out
 	return p.HasPaced() && slices.ContainsFunc(p.Endpoints(), func(e *Endpoint) bool {
 		return time.Since(e.Pacing().Until) < recently && int64(e.Leases()) > e.Summary().Connections
 	})

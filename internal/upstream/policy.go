@@ -12,11 +12,13 @@ const (
 	RoundRobin                     // each endpoint in turn, by weight
 	Hash                           // always the same endpoint for the same client; see Sticky
 
-	// longLivedRoundRobin is RoundRobin with counters that no slow start affects; see [State.noteSlowTurn].
+	// longLivedRoundRobin is the round robin for long-lived connections. It has separate counters, so that the slow
+	// start of a recovered endpoint does not affect it; see [State.noteSlowTurn].
 	longLivedRoundRobin
 )
 
-// A tier groups endpoints by preference. The policy only decides within a tier.
+// A tier is a level of preference among endpoints, such as primary or backup. A better tier always wins, and the policy
+// decides only within a tier.
 type tier uint8
 
 const (
@@ -74,7 +76,7 @@ type picker struct {
 
 	best                  candidate
 	considered            int
-	someFull, primaryFull bool // whether a healthy endpoint is full, and whether one that is not a backup is
+	someFull, primaryFull bool // whether any healthy endpoint is full, and whether a healthy non-backup endpoint is
 	mayBeFreed            bool
 
 	knowsExemption, isExempt bool // the cached result of skipsSlowStart
@@ -181,7 +183,7 @@ func (c *picker) rank(e *Endpoint, isDown bool) candidate {
 		r.tier = untested
 	}
 	switch policy {
-	case InOrder: // all scores are equal, so the first wins
+	case InOrder: // all endpoints get the same score, so the first in the configuration wins
 	case Hash:
 		r.score = rendezvous(e.id, l.key) / r.weight
 	case longLivedRoundRobin:
@@ -218,7 +220,8 @@ func rendezvous(id, key uint64) float64 {
 	return -math.Log((float64(mix(id, key)>>11) + 0.5) / (1 << 53))
 }
 
-// mix is the finalizer of SplitMix64. Without it, the scores of endpoints would be correlated.
+// mix hashes an endpoint ID and a client's key with the finalizer of SplitMix64, so that the scores of different
+// endpoints are independent.
 func mix(id, key uint64) uint64 {
 	x := id ^ key
 	x = (x ^ x>>30) * 0xbf58476d1ce4e5b9

@@ -40,8 +40,8 @@ type waitQueue struct {
 	timerAt    time.Time // when timer fires
 }
 
-// initialWindow is how many queued clients may connect at once. Each success lets one more start. It is the
-// traditional length of a listen queue (SOMAXCONN).
+// initialWindow is how many queued clients may connect at once at first. Each success raises the limit by one. The
+// value is the traditional length of a listen queue (SOMAXCONN).
 const initialWindow = 128
 
 // An outcome is the result of a dial by a client that has left the wait queue.
@@ -81,8 +81,8 @@ func (q *waitQueue) enqueue(w *waiter) {
 	if q.length.Load() == 1 {
 		defer q.state.health.wake() // probes are more frequent while clients wait
 	}
-	// Try to serve w at once, since a slot may have been freed since Acquire. That is pointless behind other waiters, unless
-	// they wait for a particular endpoint or under different limits.
+	// Try to serve w at once, since a slot may have been freed since Acquire. Skip the attempt if other clients are
+	// ahead of w, unless they wait for a particular endpoint or under different limits.
 	if w.lease.Admission().isPaced() { // try only w: OnRoom serves the other paced clients
 		q.serveAndUnlock(dispatchScope{first: w, isAlone: true})
 		return

@@ -20,7 +20,7 @@ type waiter struct {
 
 	chosen     *Endpoint // the endpoint whose count of waiters includes this one, or nil
 	notBefore  time.Time // the earliest time at which the client may dial a backend that is recovering from a freeze
-	isPromised bool      // another lease is about to free a slot for it; see Lease.PromiseSlot
+	isPromised bool      // another lease is about to free a slot for this client; see Lease.PromiseSlot
 }
 
 // deadline returns when the wait times out, on the clock of package runclock.

@@ -63,7 +63,7 @@ func (k stack) bufferUntilReady(c *engine.Conn, tlsClient *TLS, open opener) *ha
 
 // An OverTLS is the transport of a connection that was dialed over TLS, or through a forward proxy or a relay.
 type OverTLS struct {
-	transport.Filter // wraps a shaking until the connection is ready, and then the established transport
+	transport.Filter // wraps a handshakingConn until the connection is ready, and then the established transport
 }
 
 // CloseWrite half-closes the connection, over TLS with a close_notify alert. The connection must be established.
@@ -132,8 +132,8 @@ func (s *handshakingConn) Closed(err error) {
 	case errors.Is(err, io.EOF):
 		err = outage.ErrNoHandshake
 	case errors.Is(err, syscall.ECONNRESET), errors.Is(err, syscall.EPIPE):
-		// With SYN cookies, a server whose full listen queue has dropped the first data segment resets the connection
-		// at the second.
+		// Check whether a full listen queue caused the reset. With SYN cookies, a server that has dropped the first
+		// data segment resets the connection when the second arrives.
 		if w := s.pacing.Watch(0); w.IsPaced() && w.MayRepeat() {
 			err = &pacing.DroppedError{Dialed: s.dialed, WasConnected: true}
 		}
