@@ -47,15 +47,17 @@ func (a Admission) putOnHold() bool {
 }
 
 // isRefusedEverywhere reports whether no endpoint accepts connections. It is true if the backends have no addresses,
-// but false if all are drained. With ignoresSkipped, an endpoint that the client avoids for a resend counts as not
-// accepting connections.
-func (a Admission) isRefusedEverywhere(ignoresSkipped bool) bool {
+// but false if all are drained.
+//
+// For the first hold, an endpoint that the client avoids for a resend counts as refusing. Afterward an endpoint counts so
+// until the client has dialed it: one that has just begun to listen may have yet to pass its health check.
+func (a Admission) isRefusedEverywhere(isFirst bool) bool {
 	endpoints := a.lease.pool.Endpoints()
 	hasClosed := len(endpoints) == 0
 	for _, e := range endpoints {
-		switch {
+		switch isSkipped := a.lease.retry.hasSkipped(e); {
 		case e.Drained():
-		case e.acceptsNoConnections(), ignoresSkipped && a.lease.retry.hasSkipped(e):
+		case e.acceptsNoConnections(), isFirst && isSkipped, !isFirst && !isSkipped:
 			hasClosed = true
 		default:
 			return false

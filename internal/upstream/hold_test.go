@@ -64,6 +64,16 @@ func TestClientIsHeldUntilABackendListens(t *testing.T) {
 	}
 }
 
+func TestHeldClientWaitsUntilABackendThatListensHasPassedItsChecks(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := stoppedRig(t, 1, Options{ActiveChecks: true, RefuseUnhealthy: true, ProbePasses: 2, ProbeInterval: 500 * time.Millisecond})
+		time.AfterFunc(time.Second, func() { r.off[0].Store(false) })
+		if _, took, err := r.dial(t.Context(), errOff); err != nil {
+			t.Errorf("got %v after %v", err, took)
+		}
+	})
+}
+
 func TestHeldClientsKeepWaitingAtTheRateLimitOfABackendThatIsStillDown(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := stoppedRig(t, 1, Options{ActiveChecks: true, ProbePasses: 3, Rate: 5})
