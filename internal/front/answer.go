@@ -108,8 +108,8 @@ var (
 // is closed, so that no part of a body can be parsed as a request (RFC 9112 §9.3).
 //
 // A response after which the connection closes says so (RFC 9112 §9.6), or a client would send its next request into
-// that connection. Handlers only set [delivery.close]. HTTP/2 drops the header, and an envelope moves it to the outer
-// response.
+// that connection. A drain would close the connection soon, so it ends with this response. Handlers only set
+// [delivery.close]. HTTP/2 drops the header, and an envelope moves it to the outer response.
 func (x *exchange) answer() bool {
 	w, r := x.w, &x.w.res
 	if x.bodyUnread {
@@ -121,6 +121,9 @@ func (x *exchange) answer() bool {
 	}
 	unneeded := r.upgrade && !r.close && (r.Status == 302 && w.storms() || w.full())
 	w.Out = w.Out[:0]
+	if w.Leaving.Load() && !w.outlastsDrain(r.carrier == session.Emulations) {
+		r.close = true
+	}
 	if r.close = r.close || unneeded; r.close {
 		r.AddClose()
 		w.render()

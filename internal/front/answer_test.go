@@ -44,3 +44,33 @@ func TestResponseAnnouncesClose(t *testing.T) {
 		})
 	}
 }
+
+func TestDrainEndsKeepAliveOfOwnResponses(t *testing.T) {
+	handshakeWith := func(header string) string { return strings.Replace(upgradeHead, host, host+header, 1) }
+	for name, request := range map[string]string{
+		"no route":       strings.Replace(upgradeHead, "/echo", "/other", 1),
+		"refused origin": handshakeWith("Origin: http://evil\r\n"),
+		"wrong version":  strings.Replace(upgradeHead, "Version: 13", "Version: 99", 1),
+		"plain request":  "GET /echo/;e/cookies HTTP/1.1\r\n" + host + "\r\n",
+	} {
+		t.Run(name, func(t *testing.T) {
+			w, _ := newTestWorker()
+			for _, isLeaving := range []bool{false, true} {
+				w.Leaving.Store(isLeaving)
+				c := httpRequest(w, originRoute(), request)
+				if c.closed != isLeaving || strings.Contains(c.text(), "Connection: close") != isLeaving {
+					t.Errorf("leaving is %v, and closed is %v after %q", isLeaving, c.closed, c.text())
+				}
+			}
+		})
+	}
+}
+
+func TestDrainKeepsConnectionOfEmulatedWebSocket(t *testing.T) {
+	w, _ := newTestWorker()
+	w.Leaving.Store(true)
+	c := httpRequest(w, originRoute(), "GET /echo/;e/cbm HTTP/1.1\r\n"+host+"\r\n")
+	if got := c.text(); !strings.HasPrefix(got, "HTTP/1.1 201") || c.closed || strings.Contains(got, "Connection: close") {
+		t.Errorf("closed is %v after %q", c.closed, got)
+	}
+}

@@ -26,9 +26,6 @@ const (
 
 // CloseIfIdle closes the connection whose handler is h if it is between two requests. It returns the state that the
 // connection was in.
-//
-// A connection that last served an emulated WebSocket stays open while the event loop has such sessions. Its client is
-// about to acknowledge our CLOSE in a new request, which would be lost if the connection closed.
 func CloseIfIdle(h session.Handler) ConnState {
 	x, ok := h.(*exchange)
 	switch {
@@ -40,7 +37,7 @@ func CloseIfIdle(h session.Handler) ConnState {
 		return ConnActive
 	case x.state == stateNew:
 		return ConnNew
-	case x.lastEmulated && x.w.Emulation.HasWebSockets():
+	case x.w.outlastsDrain(x.lastEmulated):
 		return ConnIdle
 	}
 	if left := x.respondedAt + reuseGrace - x.w.Loop.Now().Sub(epoch); left > 0 && x.respondedAt != 0 {
@@ -49,6 +46,13 @@ func CloseIfIdle(h session.Handler) ConnState {
 	}
 	x.end()
 	return ConnIdle
+}
+
+// outlastsDrain reports whether a drain leaves a connection open between requests. It does so if the last response
+// belonged to an emulated WebSocket, while the event loop has such sessions. The client is about to acknowledge our
+// CLOSE in a new request, which would be lost if the connection closed.
+func (w *Worker) outlastsDrain(isEmulated bool) bool {
+	return isEmulated && w.Emulation.HasWebSockets()
 }
 
 // expectedRequestPoll is how often a connection past its keep-alive timeout checks whether its emulated WebSocket still

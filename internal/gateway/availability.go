@@ -207,10 +207,9 @@ func (t drainTarget) IsRefusing() bool {
 }
 
 func (t drainTarget) SetLeaving(leaving bool) {
-	t.availability.Lock()
-	defer t.availability.Unlock()
-	t.isLeaving = leaving
-	t.running().services.markRoutes()
+	for _, w := range t.workers() {
+		w.Leaving.Store(leaving)
+	}
 }
 
 // setPortsClosed closes the ports of clients for a drain, or reopens them.
@@ -229,7 +228,6 @@ func (l *services) markRoutes() {
 	for _, s := range l.list {
 		s.unbind(s.withdrawn.Load())
 		for _, r := range s.routes {
-			r.Leaving.Store(l.isLeaving)
 			r.Draining.Store(l.refusing)
 		}
 	}

@@ -25,7 +25,6 @@ type Route struct {
 	Lost      atomic.Int64 // Lost counts the sessions that could not be restored after a binary upgrade.
 	Denied    atomic.Int64 // Denied counts the sessions that a reload closed because their network lost access.
 	Untrusted atomic.Int64 // Untrusted counts the sessions that a reload closed because of their certificate.
-	Leaving   atomic.Bool  // Leaving is set once a drain has begun. Responses then disable keep-alive.
 	Draining  atomic.Bool  // Draining is set while new sessions are rejected with 503.
 	Unbound   atomic.Bool  // Unbound is set while the backend is gone. Upgrades get 503, and other requests ignore the route.
 

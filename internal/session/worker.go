@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"math/rand/v2"
 	"net/netip"
+	"sync/atomic"
 	"time"
 
 	"github.com/kzfast/kzfast/internal/session/clientlimit"
@@ -35,6 +36,8 @@ type Worker struct {
 	FindOwners func(Session, *Route) []*Route
 	// ResponseTimeout is how long a backend may take to respond to a WebSocket handshake.
 	ResponseTimeout time.Duration
+	// Leaving is set, by any goroutine, once a drain or shutdown has begun. Responses then disable keep-alive.
+	Leaving atomic.Bool
 
 	clock    workerClock
 	sessions list

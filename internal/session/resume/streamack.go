@@ -88,9 +88,8 @@ func (s *Stream) getsAcks() bool {
 	if !s.is(acknowledges) {
 		return false
 	}
-	route := s.Route().Latest()
-	_, isRemoved := route.Retired()
-	return !isRemoved && !route.Leaving.Load()
+	_, isRemoved := s.Route().Latest().Retired()
+	return !isRemoved && !s.Worker().Leaving.Load()
 }
 
 // awaitsAck reports whether the backend has to pause until an acknowledgement arrives. It pauses one ackStep before the
