@@ -152,8 +152,8 @@ func TestBalancerOfRelease180RepeatsHandshakes(t *testing.T) {
 	}
 }
 
-// playTornado sends clients with tickets in the given place through a proxy to Tornado. It also returns the gateway's log.
-func playTornado(t *testing.T, program, ticketPrefix string) (got turnout, log string) {
+// proxyTornado starts Tornado, and a gateway in front of it. The returned function counts Tornado's handshakes.
+func proxyTornado(t *testing.T, program string) (m *harness.Member, handshakes func() int) {
 	packages, err := harness.PipInstall("python3", "libraries/python/requirements.txt")
 	if err != nil {
 		t.Skip(err)
@@ -164,9 +164,15 @@ func playTornado(t *testing.T, program, ticketPrefix string) (got turnout, log s
 	tornado := harness.Start(t, r.Dir, "tornado", env, "python3", harness.LibraryFile(t, "python", "tornado_server.py"), ip, port)
 	tornado.WaitFor("listening", 0, harness.Patience)
 	r.Members[0].Program = program
-	m := r.Run(0, harness.Svc("app", "proxy", "ws", "/", "<connect>ws://"+ip+":"+port+"/</connect>", forwarding))
+	m = r.Run(0, harness.Svc("app", "proxy", "ws", "/", "<connect>ws://"+ip+":"+port+"/</connect>", forwarding))
+	return m, func() int { return strings.Count(tornado.Text(0), "handshake /room") }
+}
+
+// playTornado sends clients with tickets in the given place through a proxy to Tornado. It also returns the gateway's log.
+func playTornado(t *testing.T, program, ticketPrefix string) (got turnout, log string) {
+	m, handshakes := proxyTornado(t, program)
 	got = connectAll(t, 20, m.Addr(), func(ticket int) string { return fmt.Sprint("ws://", m.Addr(), ticketPrefix, ticket) })
-	got.handshakes = strings.Count(tornado.Text(0), "handshake /room")
+	got.handshakes = handshakes()
 	return got, m.Text(0)
 }
 
@@ -186,6 +192,23 @@ func TestOnlyTheFirstClientMeetsTornadosCompression(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestCompressionPauseOutlastsReloadButNotUpgrade(t *testing.T) {
+	t.Parallel()
+	m, _ := proxyTornado(t, harness.Kzfast(t))
+	wantRefused := func(phase string, want int) {
+		t.Helper()
+		uri := func(ticket int) string { return fmt.Sprint("ws://", m.Addr(), "/room?ticket=", phase, ticket) }
+		if got := connectAll(t, 3, m.Addr(), uri).refused; got != want {
+			t.Errorf("%d clients are refused after the %s, want %d", got, phase, want)
+		}
+	}
+	wantRefused("start", 1)
+	m.Reload()
+	wantRefused("reload", 0)
+	m.Upgrade(harness.Kzfast(t), harness.Kzfast(t))
+	wantRefused("upgrade", 1)
 }
 
 //ci:slow

@@ -35,8 +35,8 @@ type Dialing struct {
 	// Redirected resolves the location to which the backend at from has redirected a handshake. It calls then on the loop of w
 	// with the next server to dial, or with a nil d if the location is unusable. If Redirected is nil, no redirect is followed.
 	Redirected func(w *Worker, from netip.AddrPort, location string, then func(to DialInfo, d *Dialing))
-
-	Offers CompressionOffers
+	// Offers remembers the backend's answers to offers of compression. If it is nil, every handshake may make one.
+	Offers *CompressionOffers
 }
 
 // Location returns the target of the redirect r. It returns "" if r is no redirect, or if redirects are not followed.

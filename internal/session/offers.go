@@ -27,7 +27,8 @@ const (
 )
 
 // CompressionOffers records how one backend has answered offers of permessage-deflate. It is safe for any goroutine, and
-// its zero value allows every offer. Its methods take the target of a request, and ignore the query.
+// its zero value allows every offer. A nil pointer records nothing. Its methods take the target of a request, and ignore
+// the query.
 type CompressionOffers struct {
 	// OnPause is told why a pause begins, at most once a minute. It may be nil.
 	OnPause func(reason string)
@@ -52,7 +53,7 @@ func hashPath(target string) uint64 {
 
 // Allows reports whether a handshake for target may offer compression.
 func (o *CompressionOffers) Allows(target string, now time.Time) bool {
-	return o.lastReport.Load() == nil || !o.isPaused(hashPath(target), now)
+	return o == nil || o.lastReport.Load() == nil || !o.isPaused(hashPath(target), now)
 }
 
 func (o *CompressionOffers) isPaused(path uint64, now time.Time) bool {
@@ -65,6 +66,9 @@ func (o *CompressionOffers) isPaused(path uint64, now time.Time) bool {
 
 // NoteAgreed records that the backend compresses as it was asked to, which ends a pause of the whole backend.
 func (o *CompressionOffers) NoteAgreed(now time.Time) {
+	if o == nil {
+		return
+	}
 	if at := o.agreedAt.Load(); at == nil || now.Sub(*at) >= time.Minute { // all loops share these fields, so write rarely
 		o.agreedAt.Store(new(now))
 		o.backendUntil.Store(nil)
@@ -73,6 +77,9 @@ func (o *CompressionOffers) NoteAgreed(now time.Time) {
 
 // NoteUnusable records that the backend has accepted a handshake for target with compression that we cannot use.
 func (o *CompressionOffers) NoteUnusable(target string, now time.Time) {
+	if o == nil {
+		return
+	}
 	if at := o.agreedAt.Load(); at == nil || now.Sub(*at) >= agreementTTL {
 		o.backendUntil.Store(new(now.Add(unusableBackendPause)))
 	}
@@ -81,6 +88,9 @@ func (o *CompressionOffers) NoteUnusable(target string, now time.Time) {
 
 // NoteRefused records that the backend has refused a handshake for target because of the offer.
 func (o *CompressionOffers) NoteRefused(target string, now time.Time) {
+	if o == nil {
+		return
+	}
 	o.pause(hashPath(target), now, refusedPathPause, "it answers the offer with 400")
 }
 

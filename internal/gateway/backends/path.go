@@ -11,6 +11,7 @@ import (
 
 	"github.com/kzfast/kzfast/conf"
 	"github.com/kzfast/kzfast/engine"
+	"github.com/kzfast/kzfast/internal/gateway/registry"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/upstream"
 	"github.com/kzfast/kzfast/internal/upstream/dialer"
@@ -86,8 +87,29 @@ func (d *Dialer) DialContext(ctx context.Context, to session.DialInfo) (net.Conn
 }
 
 // Dialing returns the WebSocket options for the backend u of c, which follow up to the given number of redirects. It
-// returns nil if u is not a WebSocket URI.
+// returns nil if u is not a WebSocket URI. It is called while the generation is built.
 func (d *Dialer) Dialing(u conf.URI, c *conf.Service, redirects int) *session.Dialing {
+	how := d.dialing(u, c, redirects)
+	if how != nil {
+		how.Offers = d.compressionOffers(u, c)
+	}
+	return how
+}
+
+// compressionOffers returns what is known about the compression of the backend u. It outlasts reloads, and all services
+// with that connect URI share it. Another URI on the same host has its own record, since it may lead to another server.
+func (d *Dialer) compressionOffers(u conf.URI, c *conf.Service) *session.CompressionOffers {
+	log, key := d.Log, [2]conf.URI{u, d.At(c, u)}
+	return registry.LookupFunc(d.Scope, key, func() *session.CompressionOffers {
+		return &session.CompressionOffers{OnPause: func(reason string) {
+			log.Warn("backend dialed again without compression", "event", "backend.compression_paused", "uri", u.String(),
+				"reason", reason, "remedy", "turn compression off in the backend, or set <kz:ws.compression> to disabled")
+		}}
+	})
+}
+
+// dialing is Dialing without a record of compression, which the target of a redirect does not need.
+func (d *Dialer) dialing(u conf.URI, c *conf.Service, redirects int) *session.Dialing {
 	if u.Scheme != "ws" && u.Scheme != "wss" {
 		return nil
 	}
@@ -96,10 +118,6 @@ func (d *Dialer) Dialing(u conf.URI, c *conf.Service, redirects int) *session.Di
 		target += "?" + u.Query
 	}
 	how := &session.Dialing{Host: u.Authority(), Target: target, Inactivity: c.ConnectOptions.InactivityTimeout, Emulated: u.Emulated}
-	how.Offers.OnPause = func(reason string) {
-		d.Log.Warn("backend dialed again without compression", "event", "backend.compression_paused", "service", c.Name, "uri", u.String(), "reason", reason,
-			"remedy", "turn compression off in the backend, or set <kz:ws.compression> to disabled")
-	}
 	if redirects > 0 && !c.ConnectOptions.ProxyProtocol { // The redirect's target would not get the PROXY protocol header.
 		how.Redirected = func(w *session.Worker, responder netip.AddrPort, location string, then func(session.DialInfo, *session.Dialing)) {
 			d.Tasks.Go(func() {

@@ -84,7 +84,7 @@ func (d *Dialer) redirected(from conf.URI, responder netip.AddrPort, location st
 	}
 	path, err := d.path(c, u, !away)
 	if addrs := d.resolve(c, u); err == nil && len(addrs) > 0 {
-		return session.DialInfo{Addr: responderFirst(addrs, responder)[0], Path: path}, d.Dialing(u, c, redirects)
+		return session.DialInfo{Addr: responderFirst(addrs, responder)[0], Path: path}, d.dialing(u, c, redirects)
 	}
 	return to, nil
 }

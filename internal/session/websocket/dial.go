@@ -91,7 +91,7 @@ func (s *Conn) dial(w *session.Worker, to session.DialInfo, d *session.Dialing) 
 	to.Timeout = connectTimeout
 	if hs.Deflate {
 		if s.extra.dialed.offer == nil {
-			s.extra.dialed.offer = &offer{record: &d.Offers, target: hs.Target}
+			s.extra.dialed.offer = &offer{record: d.Offers, target: hs.Target}
 		}
 		s.extra.dialed.offer.to = to.WithoutPacing()
 	}

@@ -97,6 +97,7 @@ func TestOnlyUnusableCompressionIsRememberedIfTheSecondDialFails(t *testing.T) {
 			d := &session.Dialing{Redirected: func(_ *session.Worker, _ netip.AddrPort, location string, then func(session.DialInfo, *session.Dialing)) {
 				then(to, &session.Dialing{Host: "second", Target: location})
 			}}
+			d.Offers = new(session.CompressionOffers)
 			dial := func(target string) *wsproto.Handshake {
 				shake := &wsproto.Handshake{Host: "first", Target: target, Deflate: true}
 				DialHandshake(w, to, d, shake, &holder{})
