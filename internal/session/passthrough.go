@@ -34,10 +34,12 @@ func (e *Entry) MarkLost(p []byte) {
 
 // A writeTail tells what a peer has missed if it closes its connection and a write to it then fails.
 type writeTail struct {
-	isOneRecord bool // The latest write was a single TLS record, and no earlier one has followed the peer's FIN.
-	followsFIN  bool // The latest write has followed the peer's FIN.
+	isOneRecord  bool // The latest write was a single TLS record, and no earlier one has followed the peer's FIN.
+	followsFIN   bool // The latest write has followed the peer's FIN.
+	isUnanswered bool // The peer has sent nothing since the latest write.
 }
 
 func (w *writeTail) add(p []byte, hasFIN bool) {
 	w.isOneRecord, w.followsFIN = !w.followsFIN && CountTLSRecords(p) == 1, hasFIN
+	w.isUnanswered = true
 }

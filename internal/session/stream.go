@@ -120,6 +120,7 @@ func (s *Stream) Data(p []byte) {
 	*f = wsproto.Frame{Op: wsproto.OpBinary, Fin: true, Len: int64(len(p)), Data: p}
 	s.Received(f)
 	noteBulk(s, len(p))
+	s.tail.isUnanswered = false
 	if s.closing == nil || s.closing.noteRead(s) {
 		s.recv.Frame(s, f)
 	}

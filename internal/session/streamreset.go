@@ -54,10 +54,16 @@ func (s *Stream) Failure() StreamFailure {
 
 // hasLostOutput reports whether the connection of s has failed with bytes that its peer has not received.
 func hasLostOutput(s *Stream) bool {
-	if s.Failure() == BrokenOff {
+	if s.Failure() == BrokenOff || isResetAfterReply(s) {
 		return s.t.Congested()
 	}
 	return s.Failure() == WriteRefused && !s.tail.isOneRecord
+}
+
+// isResetAfterReply reports whether a backend has replied to all that it was sent, ended with a close_notify, and reset
+// the connection instead of sending a FIN. No write was refused then: that would follow a FIN, and fail with EPIPE.
+func isResetAfterReply(s *Stream) bool {
+	return s.Side() == BackendSide && s.closing == nil && !s.tail.isUnanswered && errors.Is(s.cause, syscall.ECONNRESET)
 }
 
 // PassFailure propagates the failure of one side of a proxied stream by resetting the other side. The reset is sent
@@ -78,6 +84,10 @@ func noteBulk(s *Stream, n int) {
 		s.bulkAt = s.Worker().Ticks()
 	}
 }
+
+// ForgetUpload records that the backend has read the client's large writes so far, so that a reset does not count them
+// as lost.
+func (s *Stream) ForgetUpload() { s.bulkAt = s.Worker().Ticks() - TicksOf(responseAge) }
 
 // reset closes s with a TCP reset. If s is a client that was recently uploading, its data is recorded as discarded: a
 // backend that closes with unread input resets right after its response, before a failed write could reveal the loss.

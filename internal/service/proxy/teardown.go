@@ -297,6 +297,9 @@ func (t *teardown) onBackendClosed(backend session.Dialed, frame closeFrame) {
 		session.MarkIncomplete(p.client)
 	}
 	end, isTLSShutdown := frame, t.stream.isTLSShutdown(cause)
+	if isTLSShutdown {
+		t.stream.noteTLSShutdown()
+	}
 	switch {
 	case isAnswer && cause != nil:
 		if !isTLSShutdown {

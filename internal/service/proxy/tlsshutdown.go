@@ -1,6 +1,7 @@
 package proxy
 
 import (
+	"encoding/binary"
 	"errors"
 	"io"
 	"time"
@@ -15,6 +16,8 @@ import (
 //	server ──▶ close_notify, reset
 //
 // When TLS passes through, the gateway forwards that reset like any other, but reports neither a failure nor a loss.
+// That takes evidence that the client is ending: its FIN or, since the reset can overtake that, its unpadded close_notify.
+// Otherwise the backend has crashed while the client waits for a reply.
 
 const (
 	// maxShutdownBytes limits what the client may have sent last. It fits two records with the largest padding.
@@ -27,17 +30,22 @@ const (
 type tlsShutdown struct {
 	before, after recordRun // what the client has sent before and after the backend's latest bytes
 	backendAt     moment    // when those bytes came; unset unless they were whole TLS records
+	endsWithAlert bool      // The client's latest record has the form of an alert.
 }
 
 // A recordRun is what a client has sent between two reads from its backend.
 type recordRun struct {
-	records int32
-	bytes   int32 // It is more than maxShutdownBytes if they were anything but whole TLS records.
+	records  int32
+	bytes    int32 // It is more than maxShutdownBytes if they were anything but whole TLS records.
+	isUpload bool  // One of the reads had at least [session.MinBacklogRead] bytes.
 }
 
 // add notes the bytes p, which pass now. p is nil if they are unknown.
 func (t *tlsShutdown) add(now uint32, p []byte, fromClient bool) {
 	records := session.CountTLSRecords(p)
+	if fromClient {
+		t.endsWithAlert = records > 0 && endsWithAlert(p)
+	}
 	switch {
 	case !fromClient:
 		t.backendAt = moment{now, records > 0}
@@ -49,6 +57,20 @@ func (t *tlsShutdown) add(now uint32, p []byte, fromClient bool) {
 	default:
 		t.after.records += int32(records)
 		t.after.bytes += int32(len(p))
+		t.after.isUpload = t.after.isUpload || len(p) >= session.MinBacklogRead
+	}
+}
+
+// endsWithAlert reports whether the last of the whole TLS records in p has the form of an alert. TLS 1.2 shows the type
+// of a record. TLS 1.3 hides it, and an alert without padding has two bytes, the type and a tag (RFC 8446 §5.2).
+func endsWithAlert(p []byte) bool {
+	const headBytes, alert, tls13AlertBytes = 5, 21, 2 + 1 + 16
+	for {
+		size := int(binary.BigEndian.Uint16(p[3:]))
+		if len(p) == headBytes+size {
+			return p[0] == alert || size == tls13AlertBytes
+		}
+		p = p[headBytes+size:]
 	}
 }
 
@@ -60,11 +82,24 @@ func (t *tlsShutdown) explainsReset(now uint32) bool {
 	return hasClientFinished && isSmall && t.backendAt.isWithin(maxShutdownTime, now)
 }
 
+// mayHaveUnreadUpload reports whether the client's last records include an upload. The backend's latest bytes do not
+// prove that it has read them.
+func (t *tlsShutdown) mayHaveUnreadUpload() bool { return t.before.isUpload || t.after.isUpload }
+
 // isTLSShutdown reports whether cause, which has ended the backend connection, is the reset after a TLS shutdown. An inner
 // gateway passes that reset on as a lost connection. s may be nil.
 func (s *byteStream) isTLSShutdown(cause error) bool {
 	if s == nil || cause == nil || errors.Is(cause, io.EOF) && !s.isBackendGateway {
 		return false
 	}
-	return s.shutdown.explainsReset(s.p.w.Ticks())
+	isClientEnding := s.p.end.up.state != open || s.shutdown.endsWithAlert
+	return isClientEnding && s.shutdown.explainsReset(s.p.w.Ticks())
+}
+
+// noteTLSShutdown is called for the reset after a TLS shutdown. An upload before the client's last records, such as a
+// large query or a ClientHello, has been answered, and is not lost.
+func (s *byteStream) noteTLSShutdown() {
+	if client := streamOf(s.p.client); client != nil && !s.shutdown.mayHaveUnreadUpload() {
+		client.ForgetUpload()
+	}
 }

@@ -100,3 +100,93 @@ func TestResetAfterTLSShutdownIsNoLoss(t *testing.T) {
 		})
 	}
 }
+
+// A finConn reports an EOF once hasEOF is set.
+type finConn struct {
+	session.Transport
+	hasEOF *bool
+}
+
+func (c finConn) HasEOF() bool { return *c.hasEOF }
+
+type finLoop struct {
+	*loop
+	hasEOF *bool
+}
+
+func (l finLoop) Dial(to session.DialInfo, open func(session.Transport) session.Handler) {
+	l.loop.Dial(to, func(t session.Transport) session.Handler { return open(finConn{t, l.hasEOF}) })
+}
+
+// A step is something that a peer of a TCP stream does: it sends data, or its EOF if there is none.
+type step struct {
+	isBackend bool
+	data      string
+}
+
+func TestBackendThatEndsTLSFirst(t *testing.T) {
+	client := func(data string) step { return step{false, data} }
+	backend := func(data string) step { return step{true, data} }
+	request, tls12Alert := client(tlsRecord(80)), client("\x15"+tlsRecord(26)[1:])
+	upload, reply, clientEOF, backendEOF := client(tlsRecord(2000)), backend(tlsRecord(80)), client(""), backend("")
+	for name, tt := range map[string]struct {
+		steps             []step
+		cause             error
+		isLoss, isFailure bool // isFailure applies to a reset without an EOF.
+	}{
+		"close_notify after the FIN": {steps: []step{request, reply, backendEOF, client(closeNotify)}, cause: syscall.EPIPE},
+		"upload after the FIN":       {steps: []step{upload, reply, backendEOF, upload}, cause: syscall.EPIPE, isLoss: true},
+		"upload crosses the FIN":     {steps: []step{reply, upload, backendEOF}, cause: syscall.EPIPE, isLoss: true},
+		"shutdown after an upload": {
+			steps: []step{upload, reply, client(finalRequest + closeNotify), backend(closeNotify)}, cause: syscall.ECONNRESET,
+		},
+		"reset in the reply to an upload": {
+			steps: []step{upload, upload, reply}, cause: syscall.ECONNRESET, isLoss: true, isFailure: true,
+		},
+		"crash in the reply":  {steps: []step{request, request, reply}, cause: syscall.ECONNRESET, isFailure: true},
+		"crash at a request":  {steps: []step{request, reply, request}, cause: syscall.ECONNRESET, isFailure: true},
+		"shutdown of TLS 1.2": {steps: []step{request, tls12Alert, reply}, cause: syscall.ECONNRESET},
+		"padded shutdown":     {steps: []step{request, client(paddedCloseNotify), clientEOF, reply}, cause: syscall.ECONNRESET},
+		"upload, then the client's FIN": {
+			steps: []step{upload, client(closeNotify), clientEOF, reply}, cause: syscall.ECONNRESET, isLoss: true,
+		},
+
+		// The gateway ends TLS here, so a close_notify is an EOF.
+		"reset after the reply": {steps: []step{client("ask"), backend("reply"), backendEOF}, cause: syscall.ECONNRESET},
+		"reset without a reply": {steps: []step{backend("hello"), client("ask"), backendEOF}, cause: syscall.ECONNRESET, isLoss: true},
+		"write after the EOF":   {steps: []step{backend("bye"), backendEOF, client("ask")}, cause: syscall.ECONNRESET, isLoss: true},
+		"write crosses the FIN": {steps: []step{client("ask"), backend("news"), backendEOF}, cause: syscall.EPIPE, isLoss: true},
+		"early reply to an upload": {
+			steps: []step{client(strings.Repeat("x", 2000)), backend("no"), backendEOF}, cause: syscall.ECONNRESET, isLoss: true,
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			var hasEOF bool
+			r := newRig(t, Options{})
+			r.w.Loop = finLoop{r.l, &hasEOF}
+			near, far := r.acceptTCP(""), r.last(1)
+			far.Connect()
+			stream := near.Handler.(*session.Stream)
+			for _, s := range tt.steps {
+				switch {
+				case s == backendEOF:
+					hasEOF = true
+					far.Handler.EOF()
+				case s == clientEOF:
+					stream.EOF()
+				case s.isBackend:
+					far.Says(s.data)
+				default:
+					near.Says(s.data)
+				}
+			}
+			if got := !stream.Served().(*pair).end.stream.isTLSShutdown(tt.cause); !hasEOF && got != tt.isFailure {
+				t.Errorf("failure is %v, want %v", got, tt.isFailure)
+			}
+			far.Handler.Closed(tt.cause)
+			if stream.IsIncomplete() != tt.isLoss {
+				t.Errorf("incomplete is %v, want %v", stream.IsIncomplete(), tt.isLoss)
+			}
+		})
+	}
+}
