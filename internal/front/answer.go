@@ -121,7 +121,7 @@ func (x *exchange) answer() bool {
 	}
 	unneeded := r.upgrade && !r.close && (r.Status == 302 && w.storms() || w.full())
 	w.Out = w.Out[:0]
-	if w.Leaving.Load() && !w.outlastsDrain(r.carrier == session.Emulations) {
+	if w.DrainBegun.Load() && !outlastsDrain(w, r.carrier == session.Emulations) {
 		r.close = true
 	}
 	if r.close = r.close || unneeded; r.close {

@@ -56,7 +56,7 @@ func TestDrainEndsKeepAliveOfOwnResponses(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			w, _ := newTestWorker()
 			for _, isLeaving := range []bool{false, true} {
-				w.Leaving.Store(isLeaving)
+				w.DrainBegun.Store(isLeaving)
 				c := httpRequest(w, originRoute(), request)
 				if c.closed != isLeaving || strings.Contains(c.text(), "Connection: close") != isLeaving {
 					t.Errorf("leaving is %v, and closed is %v after %q", isLeaving, c.closed, c.text())
@@ -68,7 +68,7 @@ func TestDrainEndsKeepAliveOfOwnResponses(t *testing.T) {
 
 func TestDrainKeepsConnectionOfEmulatedWebSocket(t *testing.T) {
 	w, _ := newTestWorker()
-	w.Leaving.Store(true)
+	w.DrainBegun.Store(true)
 	c := httpRequest(w, originRoute(), "GET /echo/;e/cbm HTTP/1.1\r\n"+host+"\r\n")
 	if got := c.text(); !strings.HasPrefix(got, "HTTP/1.1 201") || c.closed || strings.Contains(got, "Connection: close") {
 		t.Errorf("closed is %v after %q", c.closed, got)

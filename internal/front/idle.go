@@ -37,7 +37,7 @@ func CloseIfIdle(h session.Handler) ConnState {
 		return ConnActive
 	case x.state == stateNew:
 		return ConnNew
-	case x.w.outlastsDrain(x.lastEmulated):
+	case outlastsDrain(x.w, x.lastEmulated):
 		return ConnIdle
 	}
 	if left := x.respondedAt + reuseGrace - x.w.Loop.Now().Sub(epoch); left > 0 && x.respondedAt != 0 {
@@ -51,7 +51,7 @@ func CloseIfIdle(h session.Handler) ConnState {
 // outlastsDrain reports whether a drain leaves a connection open between requests. It does so if the last response
 // belonged to an emulated WebSocket, while the event loop has such sessions. The client is about to acknowledge our
 // CLOSE in a new request, which would be lost if the connection closed.
-func (w *Worker) outlastsDrain(isEmulated bool) bool {
+func outlastsDrain(w *Worker, isEmulated bool) bool {
 	return isEmulated && w.Emulation.HasWebSockets()
 }
 

@@ -201,7 +201,7 @@ func (rc *requestContext) editReply() {
 func (rc *requestContext) isLast() bool { return rc.mustClose() || rc.isDraining() }
 
 func (rc *requestContext) isDraining() bool {
-	return rc.w.Leaving.Load() || rc.Route().Draining.Load()
+	return rc.w.DrainBegun.Load() || rc.Route().Draining.Load()
 }
 
 // mustClose reports whether the client expects the connection to end with this response.

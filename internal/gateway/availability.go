@@ -208,7 +208,7 @@ func (t drainTarget) IsRefusing() bool {
 
 func (t drainTarget) SetLeaving(leaving bool) {
 	for _, w := range t.workers() {
-		w.Leaving.Store(leaving)
+		w.DrainBegun.Store(leaving)
 	}
 }
 

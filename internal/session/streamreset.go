@@ -87,7 +87,7 @@ func noteBulk(s *Stream, n int) {
 
 // ForgetUpload records that the backend has read the client's large writes so far, so that a reset does not count them
 // as lost.
-func (s *Stream) ForgetUpload() { s.bulkAt = s.Worker().Ticks() - TicksOf(responseAge) }
+func ForgetUpload(s *Stream) { s.bulkAt = s.Worker().Ticks() - TicksOf(responseAge) }
 
 // reset closes s with a TCP reset. If s is a client that was recently uploading, its data is recorded as discarded: a
 // backend that closes with unread input resets right after its response, before a failed write could reveal the loss.

@@ -36,8 +36,6 @@ type Worker struct {
 	FindOwners func(Session, *Route) []*Route
 	// ResponseTimeout is how long a backend may take to respond to a WebSocket handshake.
 	ResponseTimeout time.Duration
-	// Leaving is set, by any goroutine, once a drain or shutdown has begun. Responses then disable keep-alive.
-	Leaving atomic.Bool
 
 	clock    workerClock
 	sessions list
@@ -47,14 +45,12 @@ type Worker struct {
 	Handshakes latency.Recent
 	counters   map[tallyKey]*Tally
 	// These maps hold state that few sessions have, which keeps each Entry small.
-	users      map[*Entry]string    // users has the names of the authenticated users.
-	targets    map[*Entry]Target    // targets has the requested host and path, where they differ from the accept URI.
-	paused     map[*Entry]time.Time // paused has the time at which reading from a peer was paused.
-	full       map[*Entry]Transport // full has the connections whose send queue is above the high-water mark.
-	moveTokens map[*Entry]string    // moveTokens has the token for asking each client to switch connections, or "" once the client was asked.
-	holding    map[Pair]struct{}    // holding has the pairs that buffer messages of a client that has left.
-	// leaving counts the clients that have been asked to move and are still connected.
-	leaving int
+	users   map[*Entry]string    // users has the names of the authenticated users.
+	targets map[*Entry]Target    // targets has the requested host and path, where they differ from the accept URI.
+	paused  map[*Entry]time.Time // paused has the time at which reading from a peer was paused.
+	full    map[*Entry]Transport // full has the connections whose send queue is above the high-water mark.
+	holding map[Pair]struct{}    // holding has the pairs that buffer messages of a client that has left.
+	departures
 	// clients saves the remote addresses for Ended and RecordEnd, because a closed socket no longer reports its own.
 	clients  map[*Entry]netip.AddrPort
 	accesses map[*Entry]Access // accesses has each session's fields for the access log.
@@ -66,6 +62,15 @@ type Worker struct {
 	Frame        wsproto.Frame // Frame is scratch space for the frame that is being delivered.
 	HasMoreInput bool          // The current read has more bytes after Frame.
 	WebSockets   any           // WebSockets holds the per-loop state of package websocket.
+}
+
+// departures is a worker's state for sending its clients elsewhere, as in a drain.
+type departures struct {
+	// DrainBegun is set, by any goroutine, once a drain or shutdown has begun. Responses then disable keep-alive.
+	DrainBegun atomic.Bool
+	// leaving counts the clients that have been asked to move and are still connected.
+	leaving    int
+	moveTokens map[*Entry]string // moveTokens has the token for asking each client to switch connections, or "" once the client was asked.
 }
 
 // DialTimeout is the default time limit for connecting to one address of a backend.
@@ -82,7 +87,7 @@ func NewWorker(l Loop, index int, responseTimeout time.Duration) *Worker {
 		users:           make(map[*Entry]string),
 		paused:          make(map[*Entry]time.Time), full: make(map[*Entry]Transport),
 		targets:    make(map[*Entry]Target),
-		moveTokens: make(map[*Entry]string),
+		departures: departures{moveTokens: make(map[*Entry]string)},
 		holding:    make(map[Pair]struct{}),
 		clients:    make(map[*Entry]netip.AddrPort),
 		accesses:   make(map[*Entry]Access),

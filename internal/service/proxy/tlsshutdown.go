@@ -100,6 +100,6 @@ func (s *byteStream) isTLSShutdown(cause error) bool {
 // large query or a ClientHello, has been answered, and is not lost.
 func (s *byteStream) noteTLSShutdown() {
 	if client := streamOf(s.p.client); client != nil && !s.shutdown.mayHaveUnreadUpload() {
-		client.ForgetUpload()
+		session.ForgetUpload(client)
 	}
 }

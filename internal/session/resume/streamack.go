@@ -89,7 +89,7 @@ func (s *Stream) getsAcks() bool {
 		return false
 	}
 	_, isRemoved := s.Route().Latest().Retired()
-	return !isRemoved && !s.Worker().Leaving.Load()
+	return !isRemoved && !s.Worker().DrainBegun.Load()
 }
 
 // awaitsAck reports whether the backend has to pause until an acknowledgement arrives. It pauses one ackStep before the

@@ -97,7 +97,7 @@ func TestBackendIsPausedOnlyForAnAckThatIsDue(t *testing.T) {
 
 func TestPauseEndsWhenAcksCannotArrive(t *testing.T) {
 	for name, event := range map[string]func(*download){
-		"a drain":        func(d *download) { d.w.Leaving.Store(true) },
+		"a drain":        func(d *download) { d.w.DrainBegun.Store(true) },
 		"a removal":      func(d *download) { d.route.Retire(true) },
 		"a long silence": func(d *download) { d.loop.Advance(testGrace + noticeTime); d.loop.Advance(testGrace + noticeTime) },
 	} {
