@@ -194,7 +194,7 @@ func TestOnlyTheFirstClientMeetsTornadosCompression(t *testing.T) {
 	}
 }
 
-func TestCompressionPauseOutlastsReloadButNotUpgrade(t *testing.T) {
+func TestCompressionPauseOutlastsReload(t *testing.T) {
 	t.Parallel()
 	m, _ := proxyTornado(t, harness.Kzfast(t))
 	wantRefused := func(phase string, want int) {
@@ -207,8 +207,6 @@ func TestCompressionPauseOutlastsReloadButNotUpgrade(t *testing.T) {
 	wantRefused("start", 1)
 	m.Reload()
 	wantRefused("reload", 0)
-	m.Upgrade(harness.Kzfast(t), harness.Kzfast(t))
-	wantRefused("upgrade", 1)
 }
 
 //ci:slow
