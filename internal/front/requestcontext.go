@@ -65,7 +65,7 @@ func (w *Worker) takeRequestContext() *requestContext {
 	return rc
 }
 
-// recycle removes the finished request from the worker's lists and returns v to the pool. It is not reused before the
+// recycle removes the finished request from the worker's lists and returns rc to the pool. rc is not reused before the
 // event loop's current callback has returned.
 func (rc *requestContext) recycle(why session.End) {
 	if rc.x != nil {
@@ -89,7 +89,7 @@ func (rc *requestContext) reset() {
 	if cap(rc.target) > maxPooledTarget {
 		rc.target = nil
 	}
-	// Preserve Entry, so that code which still points to v can see that the request has ended.
+	// Preserve Entry, so that code which still points to rc can see that the request has ended.
 	w, target, entry := rc.w, rc.target[:0], rc.Entry
 	credentials := rc.terms.Credentials[:0]
 	*rc = requestContext{}
@@ -114,7 +114,7 @@ func (rc *requestContext) IsWaiting() bool { return rc.handler != nil && rc.hand
 // Evict ends a request that cannot survive a binary upgrade. A WebSocket gets close code 1012.
 func (rc *requestContext) Evict() { rc.Close(wsproto.CodeServiceRestart, "") }
 
-// Kind returns whether v is currently an upgraded connection, a pending handshake or a plain HTTP request.
+// Kind returns whether the request is currently an upgraded connection, a pending handshake or a plain HTTP request.
 func (rc *requestContext) Kind() session.Kind {
 	switch {
 	case rc.IsUpgraded():
@@ -137,8 +137,7 @@ func (rc *requestContext) Request() *session.Request { return rc.request }
 // Worker returns the worker of the event loop that serves the request.
 func (rc *requestContext) Worker() *session.Worker { return rc.w.Worker }
 
-// RemoteAddr returns the client's address, or the zero value once the request has ended and v has been cleared for
-// reuse.
+// RemoteAddr returns the client's address, or the zero value once the request has ended.
 func (rc *requestContext) RemoteAddr() netip.AddrPort {
 	if rc.x == nil {
 		return netip.AddrPort{}
@@ -171,12 +170,12 @@ func (rc *requestContext) SendReply() {
 	}
 }
 
-// finishWithReply finalizes the headers and compression of the response that the handler has filled in, and frees v.
+// finishWithReply finalizes the headers and compression of the response that the handler has filled in, and frees rc.
 // The caller sends the response.
 func (rc *requestContext) finishWithReply() {
 	r := &rc.w.res
 	rc.editReply()
-	r.close = rc.isLast() || rc.http10 // This response has no keep-alive header, which HTTP/1.0 would need.
+	r.close = rc.isLast() || rc.http10 // Close for HTTP/1.0 too, because the response has no keep-alive header.
 	// Do not close the connection after an HTTP handler has refused a handshake, even under load.
 	r.upgrade = false
 	r.HTTP10 = rc.http10
@@ -318,8 +317,8 @@ func (rc *requestContext) End() {
 // SetRequestHandler makes other the handler for the request's further events, such as body data or a disconnect.
 func (rc *requestContext) SetRequestHandler(other loophttp.RequestHandler) { rc.handler = other }
 
-// maxRetries is how often a request is retried. Two retries allow for a backend that closes an idle connection, and
-// then the next one as it shuts down.
+// maxRetries is the maximum number of times that a request is retried. Two retries cover a backend that closes an idle
+// connection, and then closes the replacement because it is shutting down.
 const maxRetries = 2
 
 // mayRetry reports whether the request can be served again: its bytes are still buffered, no call into its handler is
