@@ -35,8 +35,8 @@
 // # The engine's interfaces
 //
 // A socket calls its handler with Data, EOF, Timeout and Closed. Writes never block: Congested reports that the send
-// queue is above its high-water mark, and Drained is called when it has shrunk. Write flushes at the end of the loop's turn, Send
-// at once.
+// queue is above its high-water mark, and Drained is called when it has shrunk. Write flushes at the end of the
+// loop's turn, Send at once.
 //
 // A client's conn has an [engine.Carrier] in place of a socket: a [waiter], then a stream or a dedicated tunnel.
 //
