@@ -30,10 +30,12 @@ type Dialing struct {
 	Target     string // Target is the path and query of the handshake request.
 	Inactivity time.Duration
 	Emulated   bool // Emulated selects a WebSocket that is emulated over HTTP requests.
-	// ConnectTimeout, if set, replaces the default timeouts. ResponseTimeout then bounds the handshake; 0 is unlimited.
+	// If ConnectTimeout is set, these two replace the default timeouts for connecting and for the handshake response. A
+	// ResponseTimeout of 0 then means no limit.
 	ConnectTimeout, ResponseTimeout time.Duration
-	// Redirected resolves the location to which the backend at from has redirected a handshake. It calls then on the loop of w
-	// with the next server to dial, or with a nil d if the location is unusable. If Redirected is nil, no redirect is followed.
+	// Redirected resolves the location to which the backend at the address from has redirected a handshake. It invokes
+	// the callback then on the loop of w, with the next server to dial, or with a nil d if the location is unusable. If
+	// Redirected is nil, no redirect is followed.
 	Redirected func(w *Worker, from netip.AddrPort, location string, then func(to DialInfo, d *Dialing))
 	// Offers remembers the backend's answers to offers of compression. If it is nil, every handshake may make one.
 	Offers *CompressionOffers
@@ -55,9 +57,9 @@ var ErrRedirected = errors.New("redirected to where no WebSocket can be opened")
 // sessions.
 func (w *Worker) BackendEntry() Entry { return Entry{Tally: w.tally(nil, Requests, true), index: -1} }
 
-// RestoreBackendConn restores a backend connection from the snapshot snapshot, and delivers its events to recv. It returns nil
-// if the connection was not inherited. d has the backend's current WebSocket options, and may be nil. to needs no
-// address.
+// RestoreBackendConn restores a backend connection from its snapshot, and delivers its events to recv. It returns nil
+// if the connection was not inherited. d has the backend's current WebSocket options, and may be nil. to says how to
+// dial further connections; its address comes from the snapshot.
 func RestoreBackendConn(w *Worker, snapshot any, d *Dialing, to DialInfo, recv Receiver, p Passage) Dialed {
 	k, ok := snapshot.(interface {
 		RestoreBackendConn(*Worker, *Dialing, DialInfo, Receiver, Passage) Dialed

@@ -9,20 +9,23 @@ import (
 
 // A backend may answer our offer of permessage-deflate in two ways that make us dial again without it:
 //
-//   - It accepts the handshake, but keeps its compression context, as Tornado does. It has then opened a session in vain,
-//     and may have spent the client's ticket, so the whole backend is spared further offers.
-//   - It refuses the handshake with 400. A client can provoke that too, so only that path is spared, and briefly.
+//   - It accepts the handshake, but insists on context takeover, as Tornado does. The wasted session may have used up
+//     the client's one-time ticket, so offers are paused for the whole backend.
+//   - It refuses the handshake with 400. A client can provoke that too, so offers are paused only for that path, and
+//     only briefly.
 //
-// Each path may lead to a different WebSocket server. A backend that has recently agreed to compression therefore keeps it
-// on its other paths. The unusable path is paused for longer than the backend, so that the next offer goes to another.
+// Each path may lead to a different WebSocket server. A backend that has recently agreed to compression therefore keeps
+// it on its other paths. An unusable path is paused for longer than the backend, so that the next offer goes to another
+// path.
 
 const (
 	unusableBackendPause = time.Hour
 	unusablePathPause    = 24 * time.Hour
 	refusedPathPause     = time.Minute
-	// agreementTTL is how long an agreement to compress protects a backend from being paused as a whole.
+	// agreementTTL is how long after a successful compression offer a failure on one path pauses only that path, rather
+	// than offers to the whole backend.
 	agreementTTL = 24 * time.Hour
-	// pathSlots is how many paused paths are remembered for a backend at most.
+	// pathSlots is the maximum number of paths per backend for which compression offers can be paused.
 	pathSlots = 16
 )
 
@@ -30,11 +33,11 @@ const (
 // its zero value allows every offer. A nil pointer records nothing. Its methods take the target of a request, and ignore
 // the query.
 type CompressionOffers struct {
-	// OnPause is told why a pause begins, at most once a minute. It may be nil.
+	// OnPause, if not nil, is called with the reason when compression offers are paused, at most once a minute.
 	OnPause func(reason string)
 
 	backendUntil atomic.Pointer[time.Time]
-	lastReport   atomic.Pointer[time.Time] // It is nil until the first pause.
+	lastReport   atomic.Pointer[time.Time] // lastReport is when a pause was last reported; nil before the first pause.
 	paused       [pathSlots]atomic.Pointer[pausedPath]
 	agreedAt     atomic.Pointer[time.Time]
 }

@@ -2,9 +2,10 @@ package session
 
 import "encoding/binary"
 
-// When TLS passes through the gateway, each peer ends with a close_notify, which the other need not wait for (RFC 8446
-// §6.1). It is encrypted and may be padded, so it looks like any other record. The loss of a single record at the end of a
-// direction is therefore not reported. If that record had data, its recipient misses the close_notify too.
+// When TLS passes through the gateway, each peer ends with a close_notify alert, which the other need not wait for (RFC
+// 8446 §6.1). The alert is encrypted and may be padded, so it looks like any other record. The loss of a single record
+// at the end of a direction is therefore not reported as lost data. If that record did hold data, its recipient still
+// detects the truncation, because it gets no close_notify.
 
 // CountTLSRecords returns the number of records in p, or 0 unless p consists of whole TLS records with data or alerts.
 func CountTLSRecords(p []byte) (n int) {
@@ -22,8 +23,8 @@ func CountTLSRecords(p []byte) (n int) {
 	return n
 }
 
-// MarkLost records that p is not delivered, because the session is ending. It is [Entry.MarkIncomplete], unless p is the
-// first loss and may be a close_notify.
+// MarkLost records that the data p cannot be delivered, because the session is ending. It calls [Entry.MarkIncomplete],
+// unless p is the first lost data and is a single TLS record, which may be just a close_notify alert.
 func (e *Entry) MarkLost(p []byte) {
 	if e.marks&lostRecord == 0 && CountTLSRecords(p) == 1 {
 		e.marks |= lostRecord
@@ -32,10 +33,11 @@ func (e *Entry) MarkLost(p []byte) {
 	e.MarkIncomplete()
 }
 
-// A writeTail tells what a peer has missed if it closes its connection and a write to it then fails.
+// A writeTail describes the latest writes to a peer. If a write fails after the peer has closed, it shows whether the
+// peer has missed more than one TLS record.
 type writeTail struct {
-	isOneRecord  bool // The latest write was a single TLS record, and no earlier one has followed the peer's FIN.
-	followsFIN   bool // The latest write has followed the peer's FIN.
+	isOneRecord  bool // The latest write was a single TLS record, and no earlier write came after the peer's FIN.
+	followsFIN   bool // The latest write came after the peer's FIN.
 	isUnanswered bool // The peer has sent nothing since the latest write.
 }
 

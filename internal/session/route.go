@@ -18,7 +18,7 @@ type Route struct {
 	Path     string // Path is the path of the accept URI.
 	Service  Service
 	Options  Options
-	State    *RouteState // State survives reloads. If it is nil, the route uses a private one.
+	State    *RouteState // State is shared with the routes that replace this one. If it is nil, ownState is used.
 	Balanced bool        // Balancers redirect clients to this route.
 
 	_         [64]byte     // The padding prevents false sharing between the read-only fields above and the atomics below.
@@ -47,7 +47,7 @@ type Options struct {
 	Reserves func(name []byte) bool
 
 	Clients *clientlimit.Limits // Clients has the per-client limits, or is nil.
-	Limited LimitFunc           // Limited is called when one of those limits takes effect. Clients requires it.
+	Limited LimitFunc           // Limited is called when a per-client limit takes effect. It must be set if Clients is.
 }
 
 // Open starts a session at the route's service, and returns the session's receiver, or [Discard] if the service refuses
@@ -135,8 +135,8 @@ func (r *Route) state() *RouteState {
 	return &r.ownState
 }
 
-// Sessions returns the number of open sessions, those of the routes that r has replaced included. It is safe for any
-// goroutine.
+// Sessions returns the number of open sessions, including those of earlier routes that r has replaced. It is safe for
+// any goroutine.
 func (r *Route) Sessions() int { return int(r.state().sessions.Load()) }
 
 // Activate makes r the current route of its accept URI, which [Route.Latest] then returns for the routes of earlier
@@ -187,8 +187,8 @@ func DropCounters(w *Worker, r *Route, by Carrier) {
 }
 
 // A Target is the authority and the decoded path of a client's request, such as "example.com/chat/room1". It is stored
-// so that a reload can route the session again. To save memory it is empty for the accept URI itself. Forwarded hosts
-// that match other routes follow the authority, separated by spaces.
+// so that a reload can route the session again. To save memory, it is empty if the client requested exactly the accept
+// URI. If forwarded host headers match other routes, those hosts follow the authority, separated by spaces.
 type Target string
 
 // Split returns the authority and the path.
@@ -211,11 +211,12 @@ func (w *Worker) SetTarget(c Session, t Target) {
 	}
 }
 
-// A backend may interpret the host and path of a request differently from the gateway, so that they fall under other
-// routes. Those routes are the session's owners, and package front/resolve finds them. The client must pass their
-// logins and limits too, for as long as it stays.
+// A backend may interpret the host and path of a request differently from the gateway, so that the request falls under
+// other routes. Those routes are called the session's owners, and package front/resolve finds them. The client must
+// satisfy their logins and limits too, for as long as the session lasts.
 
-// SetOwners records the other routes whose logins and limits apply to c. It does nothing if c is not listed.
+// SetOwners records the other routes whose logins and limits apply to c. It does nothing if c is not in the worker's
+// list of sessions.
 func (w *Worker) SetOwners(c Session, owners []*Route) {
 	if e := c.entry(); len(owners) > 0 && e.index >= 0 {
 		w.setOwners(e, owners)

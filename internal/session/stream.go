@@ -62,13 +62,13 @@ func DialStream(w *Worker, to DialInfo, recv Receiver) *Stream {
 	return s
 }
 
-// Connected is called by the transport of a dialled stream.
+// Connected is called by the transport when the connection to a backend has been established.
 func (s *Stream) Connected() { s.recv.Connected(s) }
 
 // Rehome makes recv receive all further events of this backend connection.
 func (s *Stream) Rehome(recv Receiver, _ *Dialing, _ DialInfo) { s.recv = recv }
 
-// WasReached reports false. It concerns failed handshakes, and a raw stream has no handshake.
+// WasReached reports false. The method exists to classify failed handshakes, and a raw stream has no handshake.
 func (s *Stream) WasReached() bool { return false }
 
 // Connection returns the underlying transport.
@@ -92,10 +92,12 @@ func (s *Stream) Follows() bool { return false }
 // Link returns nil, because no WebSocket underlies a raw stream.
 func (s *Stream) Link() Channel { return nil }
 
-// Describe clears a.Fenced for a half-closed stream, because the client's bytes still reach the backend after CloseWrite.
+// Describe implements [Session]. It clears a.Fenced, which says that input is being discarded, if the stream is only
+// half-closed: the client's bytes still reach the backend then.
 func (s *Stream) Describe(a *About) { a.Fenced = a.Fenced && s.closing == nil }
 
-// HasBacklog reports whether outgoing bytes wait for a slow peer, or incoming TCP bytes for a rate limit.
+// HasBacklog reports whether outgoing bytes are queued for a slow peer, or incoming TCP bytes are held back by a rate
+// limit.
 func (s *Stream) HasBacklog() bool {
 	if throttle, ok := s.t.(*Throttle); ok && throttle.waiting && !s.IsDatagrams() {
 		return true

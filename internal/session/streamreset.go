@@ -13,9 +13,9 @@ import (
 // although the other side has disconnected.
 
 const (
-	// lingerTime is how long a peer may keep sending after the other side has disconnected, before the peer is reset. It
-	// applies only if the peer was sent data within responseAge: many clients read an early response only after finishing
-	// their upload.
+	// lingerTime is how long a peer may keep sending after the other side has disconnected, before the peer is reset.
+	// It applies only if the peer was sent data within the last responseAge. It exists because many clients read an
+	// early response only after finishing their upload.
 	lingerTime  = 2 * time.Second
 	responseAge = time.Second
 )
@@ -89,9 +89,10 @@ func noteBulk(s *Stream, n int) {
 // as lost.
 func ForgetUpload(s *Stream) { s.bulkAt = s.Worker().Ticks() - TicksOf(responseAge) }
 
-// reset closes s with a TCP reset. If s is a client that was recently uploading, its data is recorded as discarded: a
-// backend that closes with unread input resets right after its response, before a failed write could reveal the loss.
-// A backend whose bytes have all been delivered does not linger for a greeting that crosses the reset.
+// reset makes s end with a TCP reset. If s is a client that was recently uploading, its data is recorded as discarded:
+// a backend that closes with unread input resets right after its response, before a failed write could reveal the loss.
+// If s is a backend and none of its input has been discarded yet, it gets no grace period for further input, such as a
+// greeting that is still in transit.
 func reset(s *Stream) {
 	hasRecentBulk := s.In.Bytes >= MinBacklogRead && since(s.Worker(), s.bulkAt) < responseAge
 	switch {
@@ -130,8 +131,8 @@ func (s *Stream) Discarded(p []byte) bool {
 	return true
 }
 
-// LingerTime returns how long the peer may keep sending after the close before it is reset. ok is false for a backend
-// whose replies are discarded on purpose, which is not reset for them.
+// LingerTime returns how long the peer may keep sending after the close before it is reset. ok is false if the peer
+// must not be reset, because it is a backend whose replies are being discarded on purpose.
 func (s *Stream) LingerTime() (d time.Duration, ok bool) {
 	if s.linger == lingerOn {
 		d = lingerTime

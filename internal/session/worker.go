@@ -32,7 +32,8 @@ type Worker struct {
 	// Stale, if not nil, is called when a session starts on a route that a reload has retired, before the service sees it.
 	Stale func(Session)
 	// FindOwners returns the other routes whose logins and limits also apply to a session at the given route, because a
-	// backend might read its host or path as theirs. It is nil if the configuration has no such routes.
+	// backend might interpret the session's host or path as belonging to them. It is nil if the configuration has no
+	// such routes.
 	FindOwners func(Session, *Route) []*Route
 	// ResponseTimeout is how long a backend may take to respond to a WebSocket handshake.
 	ResponseTimeout time.Duration
@@ -57,7 +58,7 @@ type Worker struct {
 	limits   clientLimits
 	endings  endings
 
-	CloseTimeout time.Duration // CloseTimeout is the basic wait for a peer's Close frame; see [CloseClock].
+	CloseTimeout time.Duration // CloseTimeout is the base timeout for a peer's Close frame, which [CloseClock] extends.
 
 	Frame        wsproto.Frame // Frame is scratch space for the frame that is being delivered.
 	HasMoreInput bool          // The current read has more bytes after Frame.

@@ -51,8 +51,9 @@ func (t *Table) Acknowledge(r *Request) bool {
 	return true
 }
 
-// isWorthDropping reports whether an acknowledgement has advanced far enough to justify a pass over the history: to the
-// end, or into the next quarter of an ackStep. Otherwise a client could cause a pass for every byte.
+// isWorthDropping reports whether an acknowledgement of position justifies the cost of trimming the history. It must
+// reach the end of the data, or the next quarter of an ackStep. Otherwise a client could force a scan of the history
+// for every byte.
 func (s *Stream) isWorthDropping(position uint64) bool {
 	quarter := uint64(max(s.ackStep()/4, 1))
 	return position == s.end || position/quarter > (s.end-uint64(s.unacked))/quarter
@@ -82,8 +83,8 @@ func (s *Stream) overhead() int {
 // expectsAck reports whether the client owes an acknowledgement.
 func (s *Stream) expectsAck() bool { return int(s.unacked) >= s.ackStep() && s.getsAcks() }
 
-// getsAcks reports whether acknowledgements can be relied on. They may not reach a member that is draining, or a
-// service that has been removed.
+// getsAcks reports whether the stream can rely on the client's acknowledgements. It cannot while this member is
+// draining or after the service was removed, because they may no longer arrive.
 func (s *Stream) getsAcks() bool {
 	if !s.is(acknowledges) {
 		return false
@@ -98,7 +99,8 @@ func (s *Stream) awaitsAck() bool {
 	return s.history.Len() >= s.options.Window-s.ackStep() && s.expectsAck()
 }
 
-// watchPause makes sure that a pause ends even without an acknowledgement.
+// watchPause starts a timer if the backend is paused for an acknowledgement, so that the pause ends even if none
+// arrives.
 func (s *Stream) watchPause() {
 	if !s.is(pauseWatched) && s.awaitsAck() {
 		s.flags |= pauseWatched
@@ -106,8 +108,8 @@ func (s *Stream) watchPause() {
 	}
 }
 
-// pollPause stops relying on acknowledgements if none arrives within left. A client with a dead connection would have
-// resumed by then, so an intermediary must be rejecting them.
+// pollPause stops relying on acknowledgements if none arrives within the duration left. A client with a dead connection
+// would have resumed by then, so a proxy must be blocking the acknowledgements.
 func (s *Stream) pollPause(left time.Duration) {
 	end, unacked := s.end, s.unacked
 	s.Worker().Loop.After(ackPoll, func() {

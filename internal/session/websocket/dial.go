@@ -21,7 +21,7 @@ type dialed struct {
 	offer     *offer             // offer is nil unless the handshake in progress has offered compression.
 	cause     error              // cause is why the connection has ended; see [session.Dialed].
 	mask      [4]byte            // mask is the masking key of the data frame that is being sent in chunks.
-	// deflates says that messages may be compressed, without context takeover.
+	// deflates is set if the backend has negotiated permessage-deflate, without context takeover.
 	deflates bool
 	reached  bool // The backend has accepted the connection.
 
@@ -31,16 +31,17 @@ type dialed struct {
 	hasBareEOF         bool // The backend has sent a FIN between messages, without a Close frame.
 }
 
-// An offer is a handshake's offer of compression. After a redirect, its outcome still counts for the configured backend
-// and the original target, because the next client begins there.
+// An offer tracks the request for permessage-deflate in a backend handshake. After a redirect, its outcome is still
+// recorded for the configured backend and the original target, because the next client's handshake begins there.
 type offer struct {
 	record    *session.CompressionOffers
 	target    string
 	to        session.DialInfo // to is where to dial again without the offer.
-	isRefused bool             // The backend has answered with 400, and its answer without the offer is still to come.
+	isRefused bool             // The backend rejected the offer with 400, and the retry without it is pending.
 }
 
-// These limits apply to the messages of a backend. They do not bound the size, which is left to the receiving client.
+// These decoder limits apply to the messages of a backend. They set no maximum size, which the receiving client may
+// enforce itself.
 var (
 	dialedLimits   = wsproto.Limits{Client: true, MaxMessage: -1}
 	deflatedLimits = wsproto.Limits{Client: true, MaxMessage: -1, RSV1: true}
@@ -201,7 +202,7 @@ func (h handshake) Data(p []byte) {
 	switch {
 	case d.handshake.Deflated:
 		d.offer.record.NoteAgreed(s.Worker().Loop.Now())
-	case d.offer != nil && d.offer.isRefused: // only this success shows that the offer was at fault, and not the client
+	case d.offer != nil && d.offer.isRefused: // the retry succeeded, so the offer caused the 400, not the client
 		d.offer.record.NoteRefused(d.offer.target, s.Worker().Loop.Now())
 	}
 	d.deflates = d.handshake.Deflated
@@ -242,7 +243,8 @@ func (h handshake) EOF() {
 	h.Conn.EOF()
 }
 
-// CanRepeat tells the transport that the handshake may go to another connection if the backend has not received it.
+// CanRepeat reports true: the transport may resend the handshake on another connection if the backend has not received
+// it.
 func (h handshake) CanRepeat() bool { return true }
 
 // Timeout fails the handshake, unless no timeout is configured and the request is waiting its turn at a busy backend.
@@ -301,8 +303,8 @@ type redirectedConn struct{ *Conn }
 // Data discards what the backend sends after its redirect.
 func (redirectedConn) Data([]byte) {}
 
-// redialWithoutDeflate repeats the handshake on a new connection. The receiver learns nothing of the first one, and
-// its response does not count against the backend.
+// redialWithoutDeflate repeats the handshake on a new connection without offering compression. The first attempt is not
+// reported to the receiver, and does not count as a failure of the backend.
 func (h handshake) redialWithoutDeflate() {
 	d := h.extra.dialed
 	d.handshake.Deflate = false
