@@ -30,8 +30,9 @@ type serviceState struct {
 	pendingUp atomic.Pointer[bool] // pendingUp is the argument of a backendsChanged call that waits for the lock.
 }
 
-// backendsChanged is called when the last backend of a service has gone down, and when the first has come up again.
-// Thousands of services may share a backend, so the caller that gets the lock also handles those that wait for it.
+// backendsChanged reevaluates whether a service is withdrawn, after its last backend has gone down or the first has
+// come back up. Thousands of services may share a backend, so the caller that gets the lock also applies the changes of
+// all callers that are still waiting for the lock.
 func (s *shared) backendsChanged(state *serviceState, up bool) {
 	state.pendingUp.Store(&up)
 	s.availability.Lock()
@@ -47,7 +48,7 @@ func (s *shared) backendsChanged(state *serviceState, up bool) {
 			changed = append(changed, v)
 		}
 	}
-	state.pendingUp.CompareAndSwap(&up, nil) // Clear it if the service is not in the running generation.
+	state.pendingUp.CompareAndSwap(&up, nil) // Clear the pending change if the loop above did not find the service.
 	l.reconsider(byUpstream, changed...)
 }
 
@@ -123,7 +124,7 @@ func (l *services) sampleFeeds() {
 	}
 	if changed {
 		l.members.Own.Republish()
-	} else if len(yielding) > 0 { // The other members' balancers have seen the change by now.
+	} else if len(yielding) > 0 { // Move clients only on a later sample, when the other members' balancers have seen the change.
 		session.MoveMatching(l.traffic.Sessions, feedMoveRate, func(c session.Session) bool {
 			about, _ := c.Worker().About(c)
 			return about.Balanced && yielding[about.Route]
@@ -154,7 +155,7 @@ func (l *services) hasBackends() (err error) {
 	return err
 }
 
-// halt stops a service for an operator, or starts it again.
+// halt stops the named service on an operator's command, or restarts it if halted is false.
 func (l *services) halt(name string, halted bool) error {
 	s := l.byName[name]
 	if s == nil {
@@ -212,7 +213,7 @@ func (t drainTarget) SetLeaving(leaving bool) {
 	}
 }
 
-// setPortsClosed closes the ports of clients for a drain, or reopens them.
+// setPortsClosed closes the ports to which clients connect, for a drain, or reopens them.
 func (s *shared) setPortsClosed(closed bool) {
 	s.availability.Lock()
 	defer s.availability.Unlock()
@@ -233,7 +234,7 @@ func (l *services) markRoutes() {
 	}
 }
 
-// snapshotHalted names the services that an operator has stopped.
+// snapshotHalted returns the names of the services that an operator has stopped, to be saved across a binary upgrade.
 func (l *services) snapshotHalted() (names []string) {
 	for _, s := range l.list {
 		if s.halted.Load() {

@@ -73,7 +73,7 @@ type Gateway struct {
 	log   *slog.Logger
 	scope *registry.Scope // scope tracks this generation's lookups of state that survives reloads.
 	opts  Options         // These are the options passed to New.
-	tasks *tasks.Group    // tasks end when the next generation takes over.
+	tasks *tasks.Group    // tasks has the background goroutines that end when a reload replaces this generation.
 
 	bulletin *report.Bulletin
 	process  process.Info
@@ -93,13 +93,13 @@ type Gateway struct {
 	services  *services
 
 	migration *reload.Migration
-	hasServed atomic.Bool // The loops run with this generation, or have done so.
+	hasServed atomic.Bool // hasServed is set once the event loops have begun to use this generation.
 
 	before    *upgrade.Snapshot // before is the snapshot that Start restores after a binary upgrade, or nil.
 	committed bool              // The upgrade can no longer roll back to the old process.
 }
 
-// New builds a gateway of cfg. Nothing listens yet, but names are resolved.
+// New builds a gateway from cfg. It resolves host names, but opens no listener.
 func New(cfg *conf.Config, o Options) (*Gateway, error) {
 	if o.Logger == nil {
 		o.Logger = slog.New(slog.DiscardHandler)
@@ -175,7 +175,7 @@ func (g *Gateway) closeACME() {
 	<-ctx.Done()
 }
 
-// A builder makes the parts of a generation.
+// A builder has the methods that construct the components of a [Gateway] from its configuration.
 type builder struct{ *Gateway }
 
 func (g builder) isFirst() bool { return g.current.Load() == g.Gateway }
@@ -228,8 +228,8 @@ func (g builder) build(previous *Gateway) (err error) {
 	return err
 }
 
-// require opens the resource r. A process that has inherited its configuration neither blocks nor fails on r: it raises
-// an alarm, and retries for as long as the generation lasts.
+// require opens the resource r. After a binary upgrade, in which clients are waiting, it neither blocks nor fails: it
+// raises an alarm, and keeps retrying until a reload replaces this configuration.
 func (g builder) require(r missing.Resource) error {
 	if !g.cfg.Inherited() {
 		return r.Open()
@@ -238,7 +238,8 @@ func (g builder) require(r missing.Resource) error {
 	return nil
 }
 
-// readSnapshot reads what the previous process has left, if there was one, and restores what the build depends on.
+// readSnapshot decodes the state that the old process has saved in a binary upgrade, if any, and restores the parts
+// that are needed to build the gateway. It generates the TLS ticket secret if none was inherited.
 func (g builder) readSnapshot() (err error) {
 	if g.opts.Snapshot != nil {
 		if g.before, err = upgrade.ReadSnapshot(g.opts.Snapshot, g.opts.Version, &g.panics); err != nil {
@@ -329,7 +330,7 @@ func (g builder) handleEvent(e cluster.Event) {
 // full reports whether the gateway has no room for a client that needs a relay to another member.
 func (g *Gateway) full() bool { return g.listeners.Full() || g.members.Own.Full.Load() }
 
-// remedy says what to do about an address at which the gateway cannot listen.
+// remedy returns advice for the operator about an address on which the gateway has failed to listen.
 func (g *Gateway) remedy(network string, addr netip.AddrPort, err error) string {
 	return accept.Remedy(network, addr, err, g.before != nil)
 }

@@ -55,7 +55,7 @@ func (d *Dialer) Addrs(c *conf.Service, connect conf.URI) func() []netip.AddrPor
 	return func() []netip.AddrPort { return withPort(n.Addrs(), u.Port) }
 }
 
-// Close lets the cache forget the names of the backends that no other generation has.
+// Close unpins the backends' host names in the DNS cache, which may then evict those that no other configuration uses.
 func (d *Dialer) Close() {
 	for _, n := range d.held {
 		n.Release()
@@ -75,7 +75,8 @@ func (d *Dialer) resolve(c *conf.Service, to conf.URI) []netip.AddrPort {
 	return withPort(addrs, u.Port)
 }
 
-// fixedAddrs returns the addresses of a pipe, a Unix socket, a literal or an interface of this host, and reports false for a host name.
+// fixedAddrs returns the addresses of a URI that needs no DNS lookup: a pipe, a Unix socket, an IP address or a network
+// interface. ok is false for a host name.
 func fixedAddrs(u conf.URI) (addrs []netip.AddrPort, ok bool) {
 	switch ip, literal := u.Addr(); {
 	case u.Scheme == "pipe":
