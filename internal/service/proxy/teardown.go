@@ -8,13 +8,14 @@ import (
 	"github.com/kzfast/kzfast/wsproto"
 )
 
-// A teardown ends a pair, whatever its two sides are. It carries the end of each direction to the other side, behind the
-// messages, and brings the answer back:
+// A teardown closes the two connections of a proxied session, whatever their protocols. It forwards each side's close
+// to the other side, after the messages that precede it, and returns the acknowledgment:
 //
 //	open ──its sender closes──▶ ending ──the receiver answers──▶ delivered: the sender gets its own code
 //	  └───────────────────────────┴──a side is lost or cut off──▶ failed:    the sender gets another code, 1006 or a reset
 //
-// A side only translates that into its protocol; see [session.Channel]. A [session.CloseClock] limits the wait for an answer.
+// Each connection only translates these states into its protocol; see [session.Channel]. A [session.CloseClock] limits
+// the wait for the acknowledgment.
 type teardown struct {
 	p        *pair
 	up, down direction   // up leads from the client to the backend, and down leads back.
@@ -67,9 +68,9 @@ func (p *pair) ForwardClose(from session.Channel, code wsproto.Code, reason []by
 	return p.teardown().forwardBackendClose(code, reason)
 }
 
-// IsAwaited reports whether the other side of the session depends on the connection slow completing its close. A backend
-// remains awaited after the gateway has acknowledged the client's close, because the client then assumes that its messages
-// arrive.
+// IsAwaited reports whether the other side of the session needs slow, a connection that is closing, to complete its
+// close. A backend remains awaited after the gateway has acknowledged the client's close, because the client then
+// assumes that its messages arrive.
 func (p *pair) IsAwaited(slow session.Channel) bool {
 	switch t := p.end; {
 	case t == nil:

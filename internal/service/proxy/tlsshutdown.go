@@ -20,27 +20,30 @@ import (
 // Otherwise the backend has crashed while the client waits for a reply.
 
 const (
-	// maxShutdownBytes limits what the client may have sent last. It fits two records with the largest padding.
+	// maxShutdownBytes is the most that a client's final request and close_notify may total for a reset to count as a
+	// TLS shutdown. It fits two TLS records with the largest padding.
 	maxShutdownBytes = 2 * (16<<10 + 256)
-	// maxShutdownTime is how soon after the backend's last record its reset must come.
+	// maxShutdownTime is how soon after the backend's last record its reset must arrive to count as a TLS shutdown.
 	maxShutdownTime = time.Second
 )
 
-// A tlsShutdown watches the latest bytes of a stream for that sequence.
+// A tlsShutdown watches the latest bytes of a passed-through TLS stream, to recognize a backend's reset that is only
+// the side effect of an orderly TLS shutdown.
 type tlsShutdown struct {
 	before, after recordRun // what the client has sent before and after the backend's latest bytes
-	backendAt     moment    // when those bytes came; unset unless they were whole TLS records
+	backendAt     moment    // when the backend's latest bytes arrived; unset unless they were whole TLS records
 	endsWithAlert bool      // The client's latest record has the form of an alert.
 }
 
-// A recordRun is what a client has sent between two reads from its backend.
+// A recordRun counts the TLS records that a client has sent between two reads from its backend.
 type recordRun struct {
 	records  int32
-	bytes    int32 // It is more than maxShutdownBytes if they were anything but whole TLS records.
+	bytes    int32 // Exceeds maxShutdownBytes if the client sent anything but whole TLS records.
 	isUpload bool  // One of the reads had at least [session.MinBacklogRead] bytes.
 }
 
-// add notes the bytes p, which pass now. p is nil if they are unknown.
+// add records that the bytes p are being forwarded. p is nil if the gateway has not seen the bytes, as when they are
+// spliced.
 func (t *tlsShutdown) add(now uint32, p []byte, fromClient bool) {
 	records := session.CountTLSRecords(p)
 	if fromClient {
@@ -74,8 +77,9 @@ func endsWithAlert(p []byte) bool {
 	}
 }
 
-// explainsReset reports whether the stream has just carried that sequence. The client's close_notify may come after the
-// backend's, and its FIN after the reset.
+// explainsReset reports whether the stream has just carried a TLS shutdown: a final request and a close_notify from the
+// client, and a last record from the backend. The client's close_notify may arrive after the backend's, and its FIN
+// after the reset.
 func (t *tlsShutdown) explainsReset(now uint32) bool {
 	hasClientFinished := t.before.records+t.after.records >= 2 && t.after.records <= 1
 	isSmall := t.before.bytes+t.after.bytes <= maxShutdownBytes
