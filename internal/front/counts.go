@@ -9,8 +9,7 @@ import (
 	"github.com/kzfast/kzfast/internal/session"
 )
 
-// asked records the start time of req and begins its access log record. It does nothing if req is being served again
-// after a wait.
+// asked notes that the head of req has arrived, unless req was put off and is served again.
 func (x *exchange) asked(req *request) {
 	if !x.requestStart.IsZero() {
 		return
@@ -23,8 +22,8 @@ func (x *exchange) asked(req *request) {
 	}
 }
 
-// served records a response in the metrics and the access log. bytes is the size of its body, and begins says that it
-// starts a session, so that its latency also counts as a handshake's.
+// served counts the answer of that status to the request of d. begins says that it
+// begins a conversation.
 func (x *exchange) served(d *delivery, status, bytes int, begins bool) {
 	x.endPending()
 	var route *session.Route
@@ -33,7 +32,7 @@ func (x *exchange) served(d *delivery, status, bytes int, begins bool) {
 	}
 	t := x.w.Tally(route, d.carrier)
 	t.CountStatus(status)
-	if x.requestStart.IsZero() { // No request was parsed, so there is no latency to record.
+	if x.requestStart.IsZero() { // it was no request
 		return
 	}
 	took := time.Since(x.requestStart)
@@ -49,7 +48,7 @@ func (x *exchange) served(d *delivery, status, bytes int, begins bool) {
 	x.requestStart = time.Time{}
 }
 
-// unanswered writes the access log record of a request whose client has disconnected before the response.
+// unanswered tells the access log of a request at route whose client has left before the response.
 func (x *exchange) unanswered(route *Route) {
 	if s := x.record; s != nil {
 		s.Route, s.Duration = route, time.Since(x.requestStart)
@@ -57,7 +56,8 @@ func (x *exchange) unanswered(route *Route) {
 	}
 }
 
-// Faults counts the malformed and oversized requests at one port. It is safe for concurrent use.
+// A Faults counts the requests to one port that break the protocol. Any goroutine may
+// use it.
 type Faults struct{ Malformed, TooLarge atomic.Uint64 }
 
 func (f *Faults) count(err error) {

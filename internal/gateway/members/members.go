@@ -1,5 +1,5 @@
-// Package members tracks the other members of a gateway's cluster: which are online, which balancer targets they offer,
-// and whether clients can reach them. It also advertises this member's own state to them.
+// Package members is what a member knows of the others in its cluster, and what it tells them: who is there, which
+// of their offers count, and whether clients get in at them.
 package members
 
 import (
@@ -27,38 +27,37 @@ import (
 // StandaloneID is the member id of a gateway without a cluster.
 const StandaloneID = "tcp://standalone:0"
 
-// Options holds the configuration and the dependencies of [Members].
+// Options say who this member is and whom its news concern.
 type Options struct {
 	Offline bool // the member never joins, so its cluster addresses need not exist
 
 	Config   *conf.Config
 	Log      *slog.Logger
 	Report   *report.Reporter
-	Tasks    *tasks.Group // goroutines that end when a reload replaces this configuration
-	Lifetime *tasks.Group // goroutines that run until the gateway stops
+	Tasks    *tasks.Group // of the generation
+	Lifetime *tasks.Group // of the process
 	Panics   *panics.Catcher
 	Dialer   *backends.Dialer
 	Verify   func(id string)     // checks the relayed connections to a member that may be dead
-	Heard    func(cluster.Event) // called with every cluster event, in order; may be nil
+	Heard    func(cluster.Event) // every event, in order
 	Scope    *registry.Scope
-	Past     *cluster.Past                                               // the membership saved by the old process in a binary upgrade, or nil
-	Running  *cluster.Cluster                                            // the cluster that is already joined, during a reload; otherwise nil
-	Remedy   func(network string, addr netip.AddrPort, err error) string // returns advice about an address that cannot be bound
+	Past     *cluster.Past                                               // of an upgrade; nil: none
+	Running  *cluster.Cluster                                            // in a reload; nil: none
+	Remedy   func(network string, addr netip.AddrPort, err error) string // for an address that cannot be opened
 
-	Transport cluster.Transport // a simulated network for the cluster port and for probes; nil selects the real network
+	Transport cluster.Transport // a simulated network, for the cluster port and for probes; nil: the real one
 }
 
-// Members is this member's view of its cluster under one configuration. It handles cluster events one at a time, in
-// order.
+// Members are all of a cluster, as this one knows them in one configuration. Events come one at a time and in order.
 type Members struct {
 	Options
 	*State
 
-	// Offer and ACME must be set before [Members.Activate] is called.
+	// Set before [Members.Activate].
 	Offer func(balance.State, map[[2]string]bool) *balance.Advert // see [Advert].Offer
-	ACME  *acme.Manager                                           // the manager whose challenges members answer for each other; nil without ACME
+	ACME  *acme.Manager                                           // whose challenges members answer for each other; nil without
 
-	release string          // the release that this member runs
+	release string          // that it runs
 	joining cluster.Options // how the cluster is joined
 	ownHost func() string   // see findHost
 
@@ -67,23 +66,23 @@ type Members struct {
 	loopbackCause, loopbackRemedy string // see [conf.Cluster.CheckLoopback]
 }
 
-// An other holds what is known about another member. Its name and state are remembered after the member has left.
+// An other is another member, under its id. What it said of itself is remembered when it is gone.
 type other struct {
 	instance uint64
-	name     string        // the member's kz:name, or its ID if it has none
-	state    balance.State // Starting until the member's first advert arrives
-	since    time.Time     // when state last changed
+	name     string        // kz:name, else the id
+	state    balance.State // Starting until it has said something
+	since    time.Time     // of state
 	unlinked bool
-	share    *Share // its load for rebalancing; nil until it has reported any
+	share    *Share // nil until it has reported one
 
-	advert *balance.Advert // the part of its advert that is accepted; nil if there is none
-	claim  *claim          // its full advert, if only a part is accepted
+	advert *balance.Advert // what counts of its offers; nil while there is none
+	claim  *claim          // all that it offers, if not everything counts
 }
 
-// maxOthers is the number of known members at which the records of departed members are dropped.
+// maxOthers bounds the members remembered that are gone.
 const maxOthers = 4096
 
-// other returns the record of the member with the given ID, and creates it if necessary. The caller must hold s.mu.
+// other finds or makes what is known of a member. mu is held.
 func (s *State) other(id string) *other {
 	o := s.others[id]
 	if o == nil {
@@ -96,7 +95,7 @@ func (s *State) other(id string) *other {
 	return o
 }
 
-// New returns the [Members] for the configuration in o. It does not affect the running configuration.
+// New makes those of a configuration. It changes nothing of the running one.
 func New(o Options, version string) (m *Members, err error) {
 	m = &Members{Options: o, release: version, templateHash: os.Getenv(templateHashVariable)}
 	m.ownHost = sync.OnceValue(m.findHost)
@@ -108,19 +107,19 @@ func New(o Options, version string) (m *Members, err error) {
 		m.joining.Ephemeral = m.templateHash != ""
 		m.loopbackCause, m.loopbackRemedy = c.CheckLoopback(o.Config.Resolver())
 	}
-	if o.Running != nil { // in a reload, keep the member's address for as long as the host still has it
+	if o.Running != nil { // it keeps its address for as long as the host has that
 		m.joining.Before = &cluster.Past{Reached: o.Running.Self().Addr.Addr()}
 	}
 	id := StandaloneID
 	if o.Config.Cluster != nil && !o.Offline {
-		id, _ = m.joining.MemberID() // Join reports invalid cluster options
+		id, _ = m.joining.MemberID() // the start says what is wrong with them
 	}
 	m.State = registry.LookupFunc(o.Scope, nil, func() *State { return newState(id, &o) })
 	return m, nil
 }
 
-// Join joins the cluster, without waiting for other members. Call it after Activate. restore is nil except after a
-// binary upgrade, when it is called before the first cluster event is handled.
+// Join starts the membership, after Activate; it does not wait for other members. After an upgrade, restore is called before
+// the first event. Otherwise it is nil.
 func (m *Members) Join(ctx context.Context, restore func()) error {
 	c := m.Config.Cluster
 	if c == nil {
@@ -132,7 +131,7 @@ func (m *Members) Join(ctx context.Context, restore func()) error {
 	}
 	m.joining.Events = m.State.deliver
 	began := time.Now()
-	if restore != nil { // after a binary upgrade, this member does not count as newly joined
+	if restore != nil { // the process before has been there
 		began = began.Add(-time.Hour)
 	}
 	m.newcomers.recordStart(began)
@@ -159,7 +158,7 @@ func (m *Members) Join(ctx context.Context, restore func()) error {
 	return nil
 }
 
-// greet logs the list of members at startup, and remembers it so that their joins are not reported again.
+// greet prints the first banner. Members in it are no news any more.
 func (s *State) greet(list []cluster.Member) {
 	s.Listing.members(list)
 	if len(list) > 1 {
@@ -167,8 +166,7 @@ func (s *State) greet(list []cluster.Member) {
 	}
 }
 
-// news reports whether the join or departure e is new to the log. It is false until the events have caught up with the
-// list of members that was logged at startup.
+// news reports whether a coming or going is not in the first banner already.
 func (m *Members) news(e cluster.Event) bool {
 	if m.banner == nil {
 		return true
@@ -183,7 +181,7 @@ func (m *Members) news(e cluster.Event) bool {
 	return false
 }
 
-// onEvent handles a cluster event. The caller must hold m.mu.
+// onEvent handles an event of the cluster. Held lock: mu.
 func (m *Members) onEvent(e cluster.Event) {
 	m.chronicle(e)
 	if m.Heard != nil {
@@ -231,7 +229,7 @@ func (m *Members) online(e cluster.Event) {
 	m.forgetOldAddresses(e.Member.Instance)
 }
 
-// changed applies a new advert, in which another member announces its state and its balancer targets.
+// changed takes over what a member says about itself.
 func (m *Members) changed(e cluster.Event) {
 	id := e.Member.ID
 	a, err := balance.DecodeAdvert(e.Advert)
@@ -247,8 +245,7 @@ func (m *Members) changed(e cluster.Event) {
 	m.offered(id, a)
 }
 
-// offered stores the accepted advert a of a member, and adds its targets to the balancer table. The caller must hold
-// m.mu.
+// offered makes an advert count. mu is held.
 func (m *Members) offered(id string, a *balance.Advert) {
 	o := m.other(id)
 	was := o.advert
@@ -256,7 +253,7 @@ func (m *Members) offered(id string, a *balance.Advert) {
 	m.Table.Set(id, a)
 	m.Reach.wake()
 	for _, c := range m.Table.Contacts() {
-		for _, d := range c.Doors { // resolve the host names now, so that they are cached when the first client is relayed
+		for _, d := range c.Doors { // so that their names are known when the first client is tunnelled
 			m.Dialer.Address(d.Host, d.Port)
 		}
 	}
@@ -279,10 +276,10 @@ func (m *Members) Leave(ctx context.Context) {
 	eventLog{m}.left()
 }
 
-// advertise sends this member's encoded state and balancer targets to the other members.
+// advertise tells the others what this member offers.
 func (s *State) advertise(advert []byte) {
 	if s.Joined != nil {
-		_ = s.Joined.Advertise(advert) // Advertise itself logs an advert that is too long
+		_ = s.Joined.Advertise(advert) // which logs what is too long
 	}
 }
 

@@ -16,59 +16,58 @@ func init() {
 	columns.Register("subscriber", new(KeptSubscriber))
 }
 
-// A KeptLoop is the snapshot of the service's state on one event loop, for a binary upgrade. Loops pause only after all
-// published messages have been delivered, so no message is in transit from a source to a hub.
+// A KeptLoop is what the service has on a loop, on its way into the new process.
+// Loops stand still only when all that was published has been delivered, so there
+// is nothing between a source and the hubs.
 type KeptLoop struct {
-	First   uint64 // the sequence number of the burst Late[0]
+	First   uint64 // number of Late[0]
 	Late    []session.KeptShared
-	Service *KeptService // set only in the first loop's snapshot
+	Service *KeptService // with the first loop
 }
 
-// A KeptService is the snapshot of the state that all event loops of a broadcast service share.
+// A KeptService is what belongs to no loop in particular.
 type KeptService struct {
 	Connection   *KeptConnection // nil between connections
 	Sockets      []KeptSocket
 	Dropped, Cut int64
-	Word         string // the token by which clients recognize position markers
-	Next         uint64 // the sequence number of the next message
+	Word         string // see session.Positions
+	Next         uint64 // number of the next message
 	Began        int64  // see feedIndex.began
 	BackEnds     []outage.KeptBackEnd
 }
 
-// A KeptConnection is the snapshot of the service's connection to its backend.
+// A KeptConnection is that to the back end.
 type KeptConnection struct {
-	BackEnd string // the backend's URI
+	BackEnd string // its URI
 	Far     any
 	Said    KeptAssembly
-	End     string // End and Length are the Bounds that delimit the backend's messages
+	End     string // bounds of its messages
 	Length  int
-	Rest    []byte // the received part of an incomplete message
+	Rest    []byte // of a message that is not complete
 }
 
-// A KeptSocket is the snapshot of a UDP socket on which the service receives its feed.
+// A KeptSocket receives datagrams.
 type KeptSocket struct {
 	BackEnd, Interface string
 	FD                 int
 	Membership         udp.KeptMembership
 }
 
-// A KeptAssembly is the snapshot of a message that has been received only in part.
+// A KeptAssembly is a message of which something is missing.
 type KeptAssembly struct {
 	Message any
 	Unheard bool
 }
 
-// A KeptSubscriber is the snapshot of a [subscriber] that lags behind the feed, or is in the middle of sending a
-// message.
+// A KeptSubscriber is a [subscriber] that is not up to date, or has said half a message.
 type KeptSubscriber struct {
 	Behind bool
 	Next   uint64
 	Said   KeptAssembly
-	Since  string // the resume position that is still being looked up, or ""
+	Since  string // its place, which is looked for; "" for none
 }
 
-// Files returns the file descriptors of the UDP sockets, which the new process must inherit in addition to the engine's
-// connections.
+// Files are the descriptors of sockets that are not the engine's.
 func (k *KeptLoop) Files() (list []int) {
 	if k.Service != nil {
 		for _, s := range k.Service.Sockets {
@@ -78,7 +77,7 @@ func (k *KeptLoop) Files() (list []int) {
 	return list
 }
 
-// Hold pauses the service's UDP listeners for a reload or a binary upgrade, until goOn is called.
+// Hold pauses the sources for an upgrade.
 func (s *Service) Hold() (goOn func()) {
 	var held []func()
 	for _, src := range s.sources {
@@ -93,7 +92,7 @@ func (s *Service) Hold() (goOn func()) {
 	}
 }
 
-// SnapshotLoopState returns a *[KeptLoop] with the service's state on the event loop of w, for a binary upgrade.
+// SnapshotLoopState is for an upgrade.
 func (s *Service) SnapshotLoopState(w *session.Worker, p session.Passage) any {
 	late := &s.hubs[w.Index].backlog
 	k := &KeptLoop{First: late.first}
@@ -110,8 +109,7 @@ func (s *Service) SnapshotLoopState(w *session.Worker, p session.Passage) any {
 	return k
 }
 
-// RestoreLoopState restores the service's state on the event loop of w after a binary upgrade. It reports false if the
-// snapshot comes from another type of service.
+// RestoreLoopState is for an upgrade.
 func (s *Service) RestoreLoopState(w *session.Worker, kept any, p session.Passage) bool {
 	k, ok := kept.(*KeptLoop)
 	if !ok {
@@ -131,7 +129,7 @@ func (s *Service) RestoreLoopState(w *session.Worker, kept any, p session.Passag
 	for _, src := range s.sources {
 		src.resume(k.Service, p)
 	}
-	for _, socket := range k.Service.Sockets { // close the sockets that no configured backend has taken over
+	for _, socket := range k.Service.Sockets { // of back ends that are none any more
 		socket.close()
 	}
 	return true
@@ -154,8 +152,8 @@ func (s *Service) seedAddedLoops(bursts []*session.Shared) {
 	}
 }
 
-// resume restores the backlog of a loop of the old process. A hub may take over several old loops. If subscribers
-// already depend on its backlog, the new backlog is temporary, and [hub.rejoin] sends it to its subscribers at once.
+// resume takes over a backlog. That of a second loop, of which this one has the subscribers as
+// well, is only for them to be sent at once.
 func (h *hub) resume(k *KeptLoop) {
 	h.restoredBacklog = &h.backlog
 	if h.behind > 0 {
@@ -175,14 +173,14 @@ func (h *hub) resume(k *KeptLoop) {
 	})
 }
 
-// rejoin continues delivering the restored backlog to s, starting with burst number next.
+// rejoin puts s where it was in the backlog of the old process.
 func (h *hub) rejoin(s *subscriber, next uint64) {
 	switch h.restoredBacklog {
 	case nil:
 	case &h.backlog:
 		s.pace, s.next = behind, next
 		h.markBehind(next)
-		h.from.w.Loop.Post(func() { s.Drained(s.ch) }) // the new configuration may allow more pending bytes
+		h.from.w.Loop.Post(func() { s.Drained(s.ch) }) // the limits may be others now
 	default:
 		for n := max(next, h.restoredBacklog.first); n < h.restoredBacklog.end(); n++ {
 			s.ch.SendShared(h.restoredBacklog.at(n))
@@ -190,7 +188,7 @@ func (h *hub) rejoin(s *subscriber, next uint64) {
 	}
 }
 
-// Snapshot implements [session.Session].
+// Keep implements [session.Session].
 func (s *subscriber) Snapshot(session.Passage) (any, bool) {
 	said := s.said.keep()
 	if s.pace == steady && said == (KeptAssembly{}) {
@@ -217,7 +215,7 @@ func (s *Service) Continue(ch session.Channel, kept any, p session.Passage) sess
 	}
 	switch {
 	case s.index == nil || !sub.needsToken():
-	case p == nil: // a reload has moved the client here from another service
+	case p == nil: // from another service of this process
 		sub.closeForNewToken()
 	default:
 		sub.h.from.w.Loop.Post(func() { // the first loop may still be restoring the index
@@ -229,8 +227,7 @@ func (s *Service) Continue(ch session.Channel, kept any, p session.Passage) sess
 	return sub
 }
 
-// closeForNewToken asks a client to reconnect. The client does not know the token in this service's position markers,
-// and would mistake the markers for feed data.
+// closeForNewToken asks a client to reconnect, because it would take the markers of its new service for feed data.
 func (s *subscriber) closeForNewToken() {
 	s.suspend()
 	s.ch.Close(wsproto.CodeServiceRestart, "")

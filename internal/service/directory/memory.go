@@ -12,56 +12,56 @@ import (
 	"github.com/kzfast/kzfast/internal/util/memory"
 )
 
-// A Memory caches small files for all directory services of a gateway, so that event loops can serve them without
-// opening a file. It stays within its size limit by evicting files that have not been requested recently. It is safe
-// for any goroutine, and lookups take no lock.
+// A Memory holds small files for the sites of a gateway, so that event loops answer without
+// opening any. It never has more bytes than it was made for: what nobody asks for makes room.
+// It is safe for any goroutine, and finding a file takes no lock.
 type Memory struct {
 	limit int64
-	quiet time.Duration // how long a file must be unchanged before it is cached
+	quiet time.Duration // see the constant
 	seed  maphash.Seed
 	sets  [sets]set
-	seen  [places]atomic.Uint64 // hashes of recently requested paths
+	seen  [places]atomic.Uint64 // hashes of paths that were asked for
 
-	sums         [sets]atomic.Pointer[knownSum] // cached checksums of files, indexed by inode
-	readers      [maxLoops]*loopReader          // indexed by event loop; only that loop uses its reader
+	sums         [sets]atomic.Pointer[knownSum] // by inode
+	readers      [maxLoops]*loopReader          // each belongs to its loop
 	compressions compressions
 
 	maxDescriptors int32
 	descriptorLife time.Duration
-	descriptors    atomic.Int32 // the number of file descriptors held for sendfile
-	inFiles        atomic.Int64 // the part of used that is in in-memory files for sendfile
+	descriptors    atomic.Int32 // see descriptors.go
+	inFiles        atomic.Int64 // the bytes of used that are in memory files
 
 	used  atomic.Int64
-	keeps sync.Mutex // guards hand, and serializes insertions
-	hand  int        // the index of the set at which eviction continues
+	keeps sync.Mutex // guards hand, and that only one goroutine adds at a time
+	hand  int        // the set where room is made next
 }
 
 const (
 	sets = 1 << 10
 	ways = 8
-	// places is the number of slots for remembering requested paths, so that a file is cached on its second request.
+	// places is how many paths are remembered that are not kept.
 	places = sets * ways
-	// maxLoops is the maximum number of event loops that may read files directly from the page cache.
+	// maxLoops is how many loops may read files themselves.
 	maxLoops = 1 << 10
 )
 
-// A set is one bucket of the cache's hash table. It holds the entries whose paths hash to that bucket.
+// A set has the files whose paths have one hash.
 type set [ways]atomic.Pointer[cacheEntry]
 
-// budgetShare limits the file cache to 1/budgetShare of the process's memory budget.
+// budgetShare is the part of the process's memory budget that files may take.
 const budgetShare = 16
 
-// NewMemory returns a file cache that holds at most limit bytes, or less if the process's memory budget is small.
+// NewMemory makes a memory for limit bytes, or less while the process has little.
 func NewMemory(limit int64) *Memory {
 	return &Memory{limit: limit, quiet: quiet, seed: maphash.MakeSeed(), maxDescriptors: descriptorLimit(), descriptorLife: maxAge}
 }
 
-// Used returns the number of bytes that the cached files occupy.
+// Used is the number of bytes that files take.
 func (m *Memory) Used() int64 { return m.used.Load() }
 
 func (m *Memory) set(path []byte) *set { return &m.sets[maphash.Bytes(m.seed, path)%sets] }
 
-// find returns the cache entry of the handler h for path, or nil if there is none.
+// find returns what h has kept for a path; nil for nothing.
 func (m *Memory) find(h *Handler, path []byte) *cacheEntry {
 	if m == nil {
 		return nil
@@ -78,20 +78,17 @@ func (m *Memory) find(h *Handler, path []byte) *cacheEntry {
 	return nil
 }
 
-// wants records a request for path, and reports whether the file is worth caching because it was also requested
-// recently.
+// wants reports whether a file is worth its memory: it was asked for before, not long ago.
 func (m *Memory) wants(h *Handler, path string) bool {
 	sum := maphash.String(m.seed, path)
 	seen := &m.seen[sum%places]
 	return seen.Load() == sum || seen.Swap(sum) == sum || m.find(h, []byte(path)) != nil || isLucky()
 }
 
-// isLucky admits one request in 128 to the cache at random. Otherwise two popular files that share a slot in
-// Memory.seen could keep overwriting each other there, and neither would ever be cached.
+// isLucky admits a few files by chance. Two popular ones whose hashes share a place would otherwise displace each other for good.
 func isLucky() bool { return rand.N(128) == 0 }
 
-// keep adds k to the cache if there is room, replacing any entry for the same path. opened is the file of k, and the
-// caller still owns it. The caller holds m.keeps.
+// keep adds k in place of what there was for its path. opened is its file, which the caller keeps. The caller has the lock.
 func (m *Memory) keep(k *cacheEntry, opened *os.File) {
 	path := []byte(k.path)
 	if former := m.find(k.handler, path); former != nil {
@@ -107,8 +104,7 @@ func (m *Memory) keep(k *cacheEntry, opened *os.File) {
 	place.Store(k)
 }
 
-// victim returns the slot for a new entry: an empty slot if there is one, and otherwise preferably the slot of a file
-// that has not been requested recently.
+// victim returns an empty place, or else that of a file that nobody has asked for lately.
 func (s *set) victim() *atomic.Pointer[cacheEntry] {
 	for i := range s {
 		if s[i].Load() == nil {
@@ -123,14 +119,13 @@ func (s *set) victim() *atomic.Pointer[cacheEntry] {
 	return &s[0]
 }
 
-// budget returns the current size limit of the cache, in bytes.
+// budget is the most bytes that files may take now.
 func (m *Memory) budget() int64 { return min(m.limit, memory.Share(budgetShare)) }
 
-// makeRoom evicts files until the given number of additional bytes fits, and reports whether it does. The caller holds
-// m.keeps.
+// makeRoom drops files until so many more bytes fit, and reports whether they do. The caller has the lock.
 func (m *Memory) makeRoom(bytes int64) bool {
 	limit := m.budget()
-	for range 2 * sets { // two rounds, since the first may only clear the referenced flags
+	for range 2 * sets { // by then each has been passed over once
 		if m.used.Load()+bytes <= limit {
 			break
 		}
@@ -140,7 +135,7 @@ func (m *Memory) makeRoom(bytes int64) bool {
 	return m.used.Load()+bytes <= limit
 }
 
-// sweep evicts the entries of s that have not been requested since the previous sweep.
+// sweep drops what nobody has asked for since the last time.
 func (m *Memory) sweep(s *set) {
 	for i := range s {
 		if k := s[i].Load(); k != nil && !k.referenced.Swap(false) {
@@ -149,7 +144,7 @@ func (m *Memory) sweep(s *set) {
 	}
 }
 
-// drop evicts k from the cache.
+// drop forgets k.
 func (m *Memory) drop(k *cacheEntry) {
 	s := m.set([]byte(k.path))
 	for i := range s {

@@ -10,19 +10,19 @@ import (
 	"github.com/kzfast/kzfast/internal/util/buffers"
 )
 
-// A KeptOutlet is the snapshot of an [output] for a binary upgrade.
+// A KeptOutlet is an [output] on its way into the new process.
 type KeptOutlet struct {
-	Stream      int // the saved connection of the current response; -1 if there is none
+	Stream      int // number of the response under way; -1 for none
 	Sent, Limit int64
 	Queue       []byte
 	High        int
-	Quiet       time.Duration // the time since the last write
+	Quiet       time.Duration // since the last write
 	Held        bool
 	WasOver     bool
-	Padding     int // bytes of padding per write; 0 if the response has no padding
+	Padding     int // of a response with padding; 0 for others
 	Sum, Size   uint32
-	Waits       time.Duration // the time left for the client's next request; 0 while there is a response
-	Expected    bool          // the client has been told to reconnect
+	Waits       time.Duration // for the client's next request; 0 while there is a response
+	Expected    bool          // the client has been told to come back
 	Receiving   time.Duration // for how long the client may still be receiving a response that has ended
 }
 
@@ -49,8 +49,7 @@ func (o *output) keep(out *session.Output, p session.Passage) (k KeptOutlet, ok 
 	return k, ok
 }
 
-// goOn restores o, the output of the session ch, from the snapshot k. h becomes the handler of the current response's
-// connection. If there is no such response, ch waits for the client's next request.
+// goOn makes o, which writes to the client of ch, what k was. Without a response ch waits.
 func (k *KeptOutlet) goOn(o *output, ch awaiting, h session.Handler, r *session.Route, p session.Passage) {
 	o.limit, o.sent, o.high, o.wasOver = bodyLimit(k.Limit), k.Sent, int32(k.High), k.WasOver
 	o.lastWrite = o.w.Ticks() - session.TicksOf(k.Quiet)
@@ -80,15 +79,14 @@ func (k *KeptOutlet) goOn(o *output, ch awaiting, h session.Handler, r *session.
 		}
 		wait := o.w.DetachTimeout
 		if k.Waits != 0 {
-			wait = timeLeft(session.TicksOf(k.Waits)) // release 1.6.0 may have saved a wrapped-around value
+			wait = timeLeft(session.TicksOf(k.Waits)) // release 1.6.0 writes the wrapped difference
 		}
 		o.await(l, ch, wait)
-		l.MoveToFront(o.listed) // keep the order, since sessions are restored newest first
+		l.MoveToFront(o.listed) // the latest conversation was kept first
 	}
 }
 
-// timeLeft converts the number of ticks until a deadline to a duration of at least one [session.Tick]. If the deadline
-// has passed, ticks has wrapped around, and the minimum is returned.
+// timeLeft converts the ticks until a deadline, which have wrapped around if its timer is overdue.
 func timeLeft(ticks uint32) time.Duration {
 	if ticks > math.MaxInt32 {
 		return session.Tick

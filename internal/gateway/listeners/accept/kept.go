@@ -16,41 +16,41 @@ import (
 	"github.com/kzfast/kzfast/internal/util/panics"
 )
 
-// A KeptStream is the saved state of one connection, which a binary upgrade passes to the new process.
+// A KeptStream is a connection on its way into the new process.
 type KeptStream struct {
 	Conn    engine.Kept
-	Client  netip.AddrPort        // the client address that a proxy or member has reported; zero if the peer is the client
-	Proxied bool                  // Client came from the PROXY protocol, and so applies to the whole connection
-	ByProxy bool                  // Client came from a trusted proxy's forwarding header
-	UDP     *datagrams.KeptClient // set for the client of a udp accept, which has no socket of its own
-	BackEnd netip.AddrPort        // the backend's address if this is a UDP socket to a backend; otherwise zero
-	Paused  bool                  // reading from the UDP socket to BackEnd is paused
-	Joined  int                   // the 1-based index of the stream to which this one is spliced, or 0; see [engine.Joined]
-	Nobody  bool                  // the connection was accepted, but does not count as a client; see [TunnelPassage]
+	Client  netip.AddrPort        // whom the peer speaks for; zero: for itself
+	Proxied bool                  // by the PROXY protocol, for good
+	ByProxy bool                  // by the header of a trusted proxy
+	UDP     *datagrams.KeptClient // instead of all that
+	BackEnd netip.AddrPort        // of a socket for datagrams; zero for others
+	Paused  bool                  // and nobody reads from that
+	Joined  int                   // number of the stream to which it passes everything on, counted from 1; see [engine.Joined]
+	Nobody  bool                  // it is no client's, though it has come to an accept: see [TunnelPassage]
 }
 
-// A Passage carries the connections of one event loop across a binary upgrade. The old process saves them in it, and
-// the new process restores them from it.
+// A Passage takes the connections of one loop into the new process: one side
+// fills it, the other empties it.
 type Passage struct {
 	Streams   []KeptStream
-	Listeners *Listeners   // the listeners that serve the restored connections
-	Refused   string       // the protocol that prevented the latest connection from being saved, such as "HTTP/2"
-	Resumed   []bool       // whether each element of Streams has been restored
-	Loop      *engine.Loop // the event loop on which the connections are restored
+	Listeners *Listeners   // that go on with them
+	Refused   string       // why the last stream that cannot go on could not
+	Resumed   []bool       // by index of Streams
+	Loop      *engine.Loop // of Listeners
 	Panics    *panics.Catcher
-	Tunnelled func(pipe string) // called with the pipe name of each saved connection that uses a reverse tunnel; may be nil
-	Version   byte              // the highest snapshot version that the new binary reads; 0 for all
+	Tunnelled func(pipe string) // is told the pipe of each stream that is kept and goes through a tunnel; may be nil
+	Version   byte              // the highest version of the snapshot that the next program reads; 0 for all
 
-	Incomplete bool // KeepRest could not save a connection, which [Passage.EndLeftovers] must end
+	Incomplete bool // KeepRest has found work for [Passage.EndLeftovers]
 
-	restoring []restoring // the connections that the current call of [Passage.Try] is restoring
+	restoring []restoring // by the present [Passage.Try]
 	lost      lost
 
 	carried []*engine.Carried // see Carry
-	numbers map[int]int       // maps the old fd of each connection without a socket to its index in Streams
+	numbers map[int]int       // of Streams without a socket, by fd
 }
 
-// Save implements [session.Passage].
+// Keep implements [session.Passage].
 func (p *Passage) Save(t session.Transport) (int, bool) {
 	if t == nil {
 		return len(p.Streams) - 1, false
@@ -83,7 +83,7 @@ func (p *Passage) Save(t session.Transport) (int, bool) {
 		s.Conn.FD, s.UDP, ok = -1, at.Keep(), true
 	}
 	if ok && !p.Reads(2) && s.Conn.IsExtended() {
-		ok, p.Refused = false, cmp.Or(p.Refused, tls.VersionName(tls.VersionTLS12)) // the TLS version may be that of the tunnel that carries the connection
+		ok, p.Refused = false, cmp.Or(p.Refused, tls.VersionName(tls.VersionTLS12)) // of the tunnel, if not its own
 	}
 	if ok {
 		p.Streams = append(p.Streams, s)
@@ -94,7 +94,7 @@ func (p *Passage) Save(t session.Transport) (int, bool) {
 	return len(p.Streams) - 1, ok
 }
 
-// Reads reports whether the new binary can read the given snapshot version; see [session.CanReadSnapshot].
+// Reads is for [session.CanReadSnapshot].
 func (p *Passage) Reads(version byte) bool { return p.Version == 0 || p.Version >= version }
 
 // Continue implements [session.Passage].
@@ -129,8 +129,7 @@ func (p *Passage) Port(number int, t session.Transport) *front.Port {
 	return nil
 }
 
-// resume restores the saved connection with that number. prefix holds bytes that the old process had read but not
-// processed.
+// resume is Continue for a connection of which prefix has been read.
 func (p *Passage) resume(number int, prefix []byte, open func(accepted) session.Handler) {
 	if number < 0 || number >= len(p.Streams) || p.Streams[number].Conn.Stranded() {
 		return
@@ -155,8 +154,8 @@ func (p *Passage) resume(number int, prefix []byte, open func(accepted) session.
 	p.Loop.Continue(&s.Conn, prefix, func(c *engine.Conn) engine.Handler { return open(as(c)) })
 }
 
-// KeepRest saves the connections of l that belong to no session: those with a pending HTTP request (requests), new ones
-// that await a PROXY header or TLS handshake (arrivals), and those that only remain to be closed (endings).
+// KeepRest describes the connections of a loop that carry no conversation: with a request that waits, new
+// ones, and those that only have to be closed.
 func (p *Passage) KeepRest(l *engine.Loop) (requests, arrivals []KeptRequest, endings []int) {
 	taken := p.taken()
 	l.Conns(func(fd int, c *engine.Conn, h engine.Handler) {
@@ -185,7 +184,7 @@ func (p *Passage) KeepRest(l *engine.Loop) (requests, arrivals []KeptRequest, en
 	return requests, arrivals, endings
 }
 
-// taken returns the file descriptors of the connections that are already saved in Streams.
+// taken is the set of the descriptors of Streams.
 func (p *Passage) taken() map[int]bool {
 	taken := make(map[int]bool, len(p.Streams))
 	for i := range p.Streams {
@@ -194,12 +193,12 @@ func (p *Passage) taken() map[int]bool {
 	return taken
 }
 
-// ResumeRest restores the connections that [Passage.KeepRest] has saved, and then closes every connection that was not
-// restored. It returns the number of restored connections and the number of lost clients.
+// ResumeRest goes on with them, and closes what nobody goes on with. It returns the number of connections that
+// were kept, and that of clients who were not.
 func (p *Passage) ResumeRest(requests, arrivals []KeptRequest, endings []int) (kept, lost int) {
 	for _, q := range requests {
 		p.Try(func() {
-			p.Streams[q.Stream].Conn.Resume() // the old process may have paused reading
+			p.Streams[q.Stream].Conn.Resume() // it may have been put off
 			open := p.opener(q.Stream)
 			p.resume(q.Stream, q.Read, func(t accepted) session.Handler {
 				p.track(q.Stream, t)
@@ -223,15 +222,15 @@ func (p *Passage) ResumeRest(requests, arrivals []KeptRequest, endings []int) (k
 	return len(p.Streams) - p.lost.streams, p.lost.clients
 }
 
-// A KeptRequest is a saved HTTP connection, with the bytes that were read from it but not yet answered.
+// A KeptRequest is an HTTP connection with what has been read of it and not answered.
 type KeptRequest struct {
 	Stream    int
 	Read      []byte
 	Admission front.KeptAdmission
 }
 
-// keepArrival saves c and appends it to list if it is a new connection that still awaits its TLS handshake or its PROXY
-// protocol header.
+// keepArrival describes a new connection whose client has not begun a TLS handshake, or whose load
+// balancer has not said whose it is.
 func (p *Passage) keepArrival(c *engine.Conn, h engine.Handler, list *[]KeptRequest) {
 	var q KeptRequest
 	var s KeptStream
@@ -250,7 +249,7 @@ func (p *Passage) keepArrival(c *engine.Conn, h engine.Handler, list *[]KeptRequ
 	}
 }
 
-// resumeArrival restores a connection that keepArrival has saved, as if its listener had just accepted it.
+// resumeArrival opens it as its listener does.
 func (ls *Listeners) resumeArrival(p *Passage, q *KeptRequest) {
 	s := &p.Streams[q.Stream]
 	for _, k := range ls.sockets {
@@ -268,7 +267,7 @@ func (ls *Listeners) resumeArrival(p *Passage, q *KeptRequest) {
 		})
 		return
 	}
-	p.resume(q.Stream, nil, func(accepted) session.Handler { return nil }) // no listener has that address any longer
+	p.resume(q.Stream, nil, func(accepted) session.Handler { return nil }) // nobody listens there any more
 }
 
 // socketOf returns the socket that serves further requests of a stream. It returns nil if nothing serves HTTP at its address,
@@ -282,14 +281,13 @@ func (p *Passage) socketOf(number int) *socket {
 	return k
 }
 
-// opener returns the function that creates the HTTP handler for the saved connection with that number. If no listener
-// can serve the connection, the function closes it instead.
+// opener returns what serves the requests of a stream, or closes it if nothing does.
 func (p *Passage) opener(number int) func(accepted) session.Handler {
 	if k := p.socketOf(number); k != nil {
 		return p.Listeners.openOn(k)
 	}
 	return func(t accepted) session.Handler {
-		t.Close() // Close first sends the responses that are queued
+		t.Close() // behind the responses that are queued
 		return session.Ignore{}
 	}
 }
@@ -303,8 +301,7 @@ func udpAt(sockets []*socket, addr netip.AddrPort) *socket {
 	return nil
 }
 
-// Keep saves the listening sockets and the UDP sockets for a binary upgrade. files lists the descriptors that the new
-// process must inherit.
+// Keep describes the sockets, and gives their files.
 func (ls Upgrade) Keep() (listening []engine.KeptListener, datagrams []datagrams.KeptSocket, files []int) {
 	ls.binding.Lock()
 	defer ls.binding.Unlock()
@@ -324,8 +321,7 @@ func (ls Upgrade) Keep() (listening []engine.KeptListener, datagrams []datagrams
 	return listening, datagrams, files
 }
 
-// Inherit takes over the UDP sockets of the old process, so that their sessions can be restored, and closes those that
-// are no longer configured. Reading starts only when the gateway listens.
+// Inherit makes the sockets of udp accepts known to their conversations. They are read once the gateway listens.
 func (ls *Listeners) Inherit(list []datagrams.KeptSocket) {
 	for i := range list {
 		s := &list[i]
@@ -341,7 +337,7 @@ func (ls *Listeners) Inherit(list []datagrams.KeptSocket) {
 	}
 }
 
-// HoldDatagrams pauses the goroutines that read the sockets of udp accepts, and returns the functions that resume them.
+// HoldDatagrams has the readers of udp accepts wait.
 func (ls Upgrade) HoldDatagrams() (held []func()) {
 	ls.binding.Lock()
 	defer ls.binding.Unlock()
