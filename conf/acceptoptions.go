@@ -52,7 +52,7 @@ var (
 	// A proxy also sizes its buffers by the largest message.
 	messageLimited = webSocketAccepts.or(framingSites, scope{name: "any `proxy`", includes: func(s *Service) bool { return s.Proxy != nil && sessionAccepts.includes(s) }})
 	framingSites   = scope{name: "`http.proxy` with `kz:handover` or `kz:client.grace`", includes: func(s *Service) bool {
-		return handoverSites.includes(s) || s.HTTPProxy != nil && s.HTTPProxy.Resume.Grace > 0
+		return handoverHTTPProxies.includes(s) || s.HTTPProxy != nil && s.HTTPProxy.Resume.Grace > 0
 	}}
 
 	// A broadcast would queue one client's message for all others, and exceed their send queues.
@@ -126,7 +126,7 @@ var acceptBlock = blockOf("accept-options",
 	oneOf("kz:kaazing.conventions", "on", "Interpret the [paths, query parameters and headers](kaazing.md#request-conventions) of KAAZING Gateway's clients. With `off`, an `http.proxy` forwards them untouched", means("on", false), means("off", true)).on(httpAccepts),
 	oneOf("kz:http.cookie.api", "compat", "Cookie helper for KAAZING Gateway's JavaScript client", means("compat", true), means("off", false)).on(httpAccepts),
 	row("kz:maximum.pending.bytes", Size, "16M", "Send queue size at which a connection is reset").
-		except("1M", "for emulated WebSockets and event streams").zeroIsDefault().on(sessionAccepts.or(handoverSites), notBalancers),
+		except("1M", "for emulated WebSockets and event streams").zeroIsDefault().on(sessionAccepts.or(handoverHTTPProxies), notBalancers),
 	oneOf("kz:location.query", "keep", "Query string on the redirect that adds a trailing slash", means("keep", true), means("drop", false)).on(ofType("directory")),
 ).with(clientLimitRows...).with(forwardAuthRows...).inAnyOrder().fills(AcceptOptions{})
 

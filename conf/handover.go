@@ -8,7 +8,7 @@ import (
 
 var (
 	handingOver = needing("kz:handover", "write <kz:handover>resume</kz:handover>, or remove it", func(s *Service) bool {
-		return s.Proxy != nil && s.Proxy.HandsOver() || handoverSites.includes(s)
+		return s.Proxy != nil && s.Proxy.HandsOver() || handoverHTTPProxies.includes(s)
 	})
 	queuingClients = scope{name: "`proxy`, and to " + handingOver.name, warning: handingOver.warning, includes: func(s *Service) bool {
 		return handingOver.includes(s) || s.Proxy != nil

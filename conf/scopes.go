@@ -25,11 +25,11 @@ var (
 	httpProxies = ofType("http.proxy")
 
 	// An http.proxy relays the bytes of a WebSocket, unless a handover makes it read the messages.
-	handoverSites = scope{name: "`http.proxy` with `kz:handover`", includes: func(s *Service) bool {
+	handoverHTTPProxies = scope{name: "`http.proxy` with `kz:handover`", includes: func(s *Service) bool {
 		return s.HTTPProxy != nil && s.HTTPProxy.Handover != mode.NoHandover
 	}}
 	sendingMessages   = webSocketAccepts.or(udpAccepts, httpProxies)
-	webSocketMessages = webSocketAccepts.or(handoverSites)
+	webSocketMessages = webSocketAccepts.or(handoverHTTPProxies)
 
 	// A client that a balancer serves itself gets the options of the balanced service.
 	notBalancers = scope{

@@ -12,13 +12,13 @@ const webSocketsSuffix = "-websockets"
 
 // webSocketsOf returns the proxy that takes the WebSockets of an http.proxy with kz:handover or kz:client.grace, and nil
 // for any other service. An http.proxy relays bytes, whereas both must know where messages begin.
-func (l *loader) webSocketsOf(n *node, site *Service) *Service {
-	handsOver := handoverSites.includes(site)
-	if site.HTTPProxy == nil || !handsOver && site.HTTPProxy.Resume.Grace == 0 {
+func (l *loader) webSocketsOf(n *node, httpProxy *Service) *Service {
+	handsOver := handoverHTTPProxies.includes(httpProxy)
+	if httpProxy.HTTPProxy == nil || !handsOver && httpProxy.HTTPProxy.Resume.Grace == 0 {
 		return nil
 	}
 	p := settingsOf(l.typeOf(n).properties, n.one("properties"))
-	if obstacle := l.handoverObstacle(site); obstacle != "" && handsOver {
+	if obstacle := l.handoverObstacle(httpProxy); obstacle != "" && handsOver {
 		l.errorf(p.pos("kz:handover"), "KZ-16", "%s: <kz:handover> %s", l.service(n), obstacle)
 		return nil
 	} else if obstacle != "" {
@@ -26,24 +26,24 @@ func (l *loader) webSocketsOf(n *node, site *Service) *Service {
 		return nil
 	}
 	// Behind a tunnel, the outer gateway has described the client.
-	site.HTTPProxy.describesResumableClients = !handsOver && l.version == Defaults13 && !p.has("use-forwarded") &&
-		!slices.ContainsFunc(site.Accepts, func(a *Accept) bool { return a.Reversed })
-	s := *site
-	s.Site, s.OnlyResumable = site, !handsOver
-	s.Name, s.Type, s.Accepts, s.Connects, s.Balances = site.Name+webSocketsSuffix, "proxy", nil, nil, nil
-	for _, a := range site.Accepts {
+	httpProxy.HTTPProxy.describesResumableClients = !handsOver && l.version == Defaults13 && !p.has("use-forwarded") &&
+		!slices.ContainsFunc(httpProxy.Accepts, func(a *Accept) bool { return a.Reversed })
+	s := *httpProxy
+	s.Site, s.OnlyResumable = httpProxy, !handsOver
+	s.Name, s.Type, s.Accepts, s.Connects, s.Balances = httpProxy.Name+webSocketsSuffix, "proxy", nil, nil, nil
+	for _, a := range httpProxy.Accepts {
 		ws := *a
 		ws.URI, ws.Without = asWebSocket(a.URI), Extended|Emulated // all plain requests stay the site's
 		s.Accepts = append(s.Accepts, &ws)
 	}
-	for _, u := range site.Connects {
+	for _, u := range httpProxy.Connects {
 		s.Connects = append(s.Connects, asWebSocket(u))
 	}
 	s.Properties = Properties{Proxy: new(ProxyProperties)}
 	settingsOf(l.types[s.Type].properties, n.one("properties")).fill(s.Proxy)
 	// These have versioned defaults, which the site has and the elements lack.
-	s.Proxy.Upstream, s.Proxy.Headers = site.HTTPProxy.Upstream, site.HTTPProxy.Headers
-	s.Proxy.ForwardControl, s.Proxy.Resume = site.HTTPProxy.ForwardControl, site.HTTPProxy.Resume
+	s.Proxy.Upstream, s.Proxy.Headers = httpProxy.HTTPProxy.Upstream, httpProxy.HTTPProxy.Headers
+	s.Proxy.ForwardControl, s.Proxy.Resume = httpProxy.HTTPProxy.ForwardControl, httpProxy.HTTPProxy.Resume
 	s.ConnectOptions.ClientRequest, s.ConnectOptions.ProxyProtocol = true, false
 	if o := l.acceptSettings(n); !o.has("ws.maximum.message.size") {
 		s.AcceptOptions.MaximumMessageSize = exceptionOf[int64](o, "ws.maximum.message.size")
@@ -60,13 +60,13 @@ func (p *HTTPProxyProperties) SeparatesWebSockets() bool {
 }
 
 // handoverObstacle says why the WebSockets of an http.proxy cannot be handed over, and what to do; "" if they can.
-func (l *loader) handoverObstacle(site *Service) string {
-	name := site.Name + webSocketsSuffix
+func (l *loader) handoverObstacle(httpProxy *Service) string {
+	name := httpProxy.Name + webSocketsSuffix
 	_, isTaken := l.serviceNames[name]
 	switch {
-	case slices.ContainsFunc(site.Connects, site.reverses):
+	case slices.ContainsFunc(httpProxy.Connects, httpProxy.reverses):
 		return "is not supported for the http.proxy of an outer gateway; move the option to the inner gateway's http.proxy"
-	case slices.ContainsFunc(site.Accepts, l.hasTunneledWebSockets):
+	case slices.ContainsFunc(httpProxy.Accepts, l.hasTunneledWebSockets):
 		return "has no effect, because another service accepts them under the same tunnel name; remove that service"
 	case isTaken:
 		return "needs the service name " + shown(name) + " for the WebSockets; rename the service that has it"

@@ -134,7 +134,7 @@ func (c *Conn) Pending() int {
 	return c.out.n
 }
 
-// Over reports that the queue has been above HighWater and has not yet fallen
+// Congested reports that the queue has been above HighWater and has not yet fallen
 // to LowWater. A producer that sees it stops and waits for Drained.
 func (c *Conn) Congested() bool { return c.flags&flagOver != 0 }
 

@@ -69,10 +69,10 @@ var moreState = []harness.Change{
 	{File: "internal/gateway/reload/upgrade/freeze.go", Before: "wire.Loop{Uptime:", After: "wire.Loop{Later: []string{\"later\"}, Uptime:"},
 	{File: "internal/gateway/listeners/accept/kept.go", Before: "type KeptStream struct {\n", After: "type KeptStream struct {\n	Later bool\n"},
 	{File: "internal/gateway/listeners/accept/kept.go", Before: "	var s KeptStream\n	ok := false\n", After: "	s := KeptStream{Later: true}\n	ok := false\n"},
-	{File: "internal/session/snapshot.go", Before: "type Kept struct {\n", After: "type Kept struct {\n	Later string\n"},
-	{File: "internal/session/snapshot.go", Before: "k = &Kept{", After: "k = &Kept{Later: \"later\", "},
-	{File: "internal/session/websocket/snapshot.go", Before: "type KeptWebSocket struct {\n", After: "type KeptWebSocket struct {\n	Later *KeptDeflate\n"},
-	{File: "internal/session/websocket/snapshot.go", Before: "	k := &KeptWebSocket{\n", After: "	k := &KeptWebSocket{Later: &KeptDeflate{Open: true},\n"},
+	{File: "internal/session/snapshot.go", Before: "type Snapshot struct {\n", After: "type Snapshot struct {\n	Later string\n"},
+	{File: "internal/session/snapshot.go", Before: "k = &Snapshot{", After: "k = &Snapshot{Later: \"later\", "},
+	{File: "internal/session/websocket/snapshot.go", Before: "type WebSocketSnapshot struct {\n", After: "type WebSocketSnapshot struct {\n	Later *CompressionSnapshot\n"},
+	{File: "internal/session/websocket/snapshot.go", Before: "	k := &WebSocketSnapshot{\n", After: "	k := &WebSocketSnapshot{Later: &CompressionSnapshot{Open: true},\n"},
 }
 
 // The next release leaves more, and has a file open that this one knows nothing of.

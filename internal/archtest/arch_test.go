@@ -55,7 +55,7 @@ func isBelow(name, folder string) bool { return strings.HasPrefix(name+"/", fold
 
 // reach lists who may depend on a library, even indirectly, besides the [gatewayFolders].
 var reach = map[string][]string{
-	"github.com/panjf2000/gnet/v2":    {"engine", "internal/upstream/dialer", "internal/reverse", "internal/testutil/sitetest", "internal/testutil/sim/*", "internal/testutil/clustertest", "cmd/kzfast"},
+	"github.com/panjf2000/gnet/v2":    {"engine", "internal/upstream/dialer", "internal/reverse", "internal/testutil/handlertest", "internal/testutil/sim/*", "internal/testutil/clustertest", "cmd/kzfast"},
 	"github.com/hashicorp/memberlist": {"cluster", "internal/testutil/memnet", "internal/testutil/sim/*", "internal/testutil/clustertest", "cmd/kzfast"},
 }
 

@@ -27,7 +27,7 @@ type KeptInner struct {
 	Secure             bool
 }
 
-// Keep implements [session.Session].
+// Snapshot implements [session.Session].
 func (i *inner) Snapshot(session.Passage) (any, bool) {
 	o := &i.outer
 	if len(o.owners) > 0 { // the snapshot has no room for what they have granted
@@ -46,7 +46,7 @@ func (i *inner) Snapshot(session.Passage) (any, bool) {
 	return k, true
 }
 
-// restoreSession continues the handshake inside ws.
+// goOn continues the handshake inside ws.
 func (k *KeptInner) goOn(w *Worker, about *session.Snapshot, ws *websocket.WebSocketSnapshot, r *Route, p Passage) {
 	i := &inner{w: w, route: r, target: k.Target, challenges: k.Challenges, frames: k.Frames, asks: k.Asks, outer: outerRequest{
 		path: k.Path, protocols: k.Protocols, authorization: k.Authorization, accept: k.Accept, upgrade: k.Upgrade,

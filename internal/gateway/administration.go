@@ -118,7 +118,7 @@ func (g *Gateway) self() api.Member {
 		m.Instance = g.members.Joined.Self().InstanceKey()
 	}
 	g.traffic.Sum(m.Figures)
-	g.process.FillFigures(m.Figures)
+	g.process.FillStats(m.Figures)
 	m.Figures.Sessions, m.Figures.RefusedTotal, m.Figures.RedirectsTotal = g.Sessions(), g.refusals.Total(), g.balancers.SentOn()
 	m.State = g.members.Own.Now()
 	if m.State == api.Draining && g.cfg.Gateway.DrainFinishes { // 'kzfast drain --wait' also waits for the connections relayed for other members.

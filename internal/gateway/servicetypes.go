@@ -57,8 +57,8 @@ func makeEcho(_ *Gateway, s *service) error {
 }
 
 // sameHandler returns a function that gives the same handler for every accept URI.
-func sameHandler(site loophttp.Handler) func(*conf.Accept) (loophttp.Handler, error) {
-	return func(*conf.Accept) (loophttp.Handler, error) { return site, nil }
+func sameHandler(handler loophttp.Handler) func(*conf.Accept) (loophttp.Handler, error) {
+	return func(*conf.Accept) (loophttp.Handler, error) { return handler, nil }
 }
 
 func makeRedirect(_ *Gateway, s *service) error {
@@ -244,9 +244,9 @@ func makeProxy(g *Gateway, s *service) error {
 
 // shareHTTPProxy configures a proxy service to serve the WebSockets of an http.proxy, with the same upstream pool. Without
 // kz:handover, it also takes that proxy's timeouts.
-func shareHTTPProxy(o *proxy.Options, site *service) {
-	p := site.conf.HTTPProxy
-	o.HTTPProxy, o.Separate = site.run.(proxy.HTTPProxy), p.SeparatesWebSockets()
+func shareHTTPProxy(o *proxy.Options, httpProxy *service) {
+	p := httpProxy.conf.HTTPProxy
+	o.HTTPProxy, o.Separate = httpProxy.run.(proxy.HTTPProxy), p.SeparatesWebSockets()
 	if o.Handover != mode.NoHandover {
 		return
 	}

@@ -319,7 +319,7 @@ func (g *generator) download() *download.DownloadSnapshot {
 // life is the state of a login with a limit. Package login does not export its type.
 func (g *generator) life(inner any) any {
 	all := columns.Registered()
-	k := all[slices.IndexFunc(all, func(k any) bool { return fmt.Sprintf("%T", k) == "*login.keptLife" })]
+	k := all[slices.IndexFunc(all, func(k any) bool { return fmt.Sprintf("%T", k) == "*login.timeoutSnapshot" })]
 	v := reflect.ValueOf(k).Elem()
 	g.fill(v)
 	v.FieldByName("Ticket").SetBytes(random[login.CachedLogin](g.sample).Append(nil))
@@ -387,7 +387,7 @@ func (g *generator) fitReplay(k *proxy.HandoverSnapshot) {
 func (g *generator) histogram() []byte {
 	var h latency.Histogram
 	h.Add(time.Duration(g.IntN(1000)) * time.Millisecond)
-	return h.Keep()
+	return h.Encode()
 }
 
 func (g *generator) outage(list []outage.KeptBackEnd, uri string) {

@@ -198,7 +198,7 @@ func (e *overloadDetector) servesNobody(now time.Time) bool {
 	return now.Sub(e.servedAt) >= unservedTime && e.unserved >= unservedClients
 }
 
-// isTimely reports whether the latency elapsed is well within the clients' estimated timeout.
+// isTimely reports whether a latency is well within the clients' estimated timeout.
 func (e *overloadDetector) isTimely(elapsed time.Duration) bool { return elapsed < e.clientTimeout*3/4 }
 
 // takePeakRate returns the highest rate at which the server has served clients, and resets it because it may be out of

@@ -85,7 +85,7 @@ func (p *place) PageURI() string { return fmt.Sprintf("http://%s:%d/", publicHos
 
 func (p *place) address() netip.AddrPort { return netip.AddrPortFrom(p.Host, p.Own) }
 
-// backend is where the members connect to.
+// backEnd is where the members connect to.
 func (p *place) backEnd() netip.AddrPort {
 	return netip.AddrPortFrom(netip.AddrFrom4([4]byte{127, 0, 0, 1}), p.Back)
 }

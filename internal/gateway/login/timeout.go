@@ -46,7 +46,7 @@ func (s *timedService) Continue(ch session.Channel, saved any, p session.Passage
 	}
 	var expires time.Time
 	var t *ticket
-	if k, timed := saved.(*keptLife); timed {
+	if k, timed := saved.(*timeoutSnapshot); timed {
 		saved = k.Inner
 		if l, err := ReadCachedLogin(k.Ticket); err == nil && k.Ticket != nil && s.clients != nil {
 			t = &ticket{CachedLogin: *l}
@@ -110,10 +110,10 @@ type timedReceiver struct {
 	rechecking bool // the login server is being asked about the ticket
 }
 
-func init() { columns.Register("life", new(keptLife)) }
+func init() { columns.Register("life", new(timeoutSnapshot)) }
 
-// A keptLife is the snapshot of a timedReceiver for a binary upgrade.
-type keptLife struct {
+// A timeoutSnapshot is the snapshot of a timedReceiver for a binary upgrade.
+type timeoutSnapshot struct {
 	Login  time.Duration // the time until the login expires; 0 for never
 	Ticket []byte        // an encoded [CachedLogin], or nil
 	Inner  any
@@ -121,7 +121,7 @@ type keptLife struct {
 
 // Snapshot implements [session.Session].
 func (r *timedReceiver) Snapshot(p session.Passage) (any, bool) {
-	k := new(keptLife)
+	k := new(timeoutSnapshot)
 	if !r.expires.IsZero() {
 		k.Login = max(time.Until(r.expires), 1)
 	}

@@ -15,9 +15,9 @@ import (
 	"github.com/kzfast/kzfast/internal/service/proxy"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/session/loophttp"
+	"github.com/kzfast/kzfast/internal/testutil/handlertest"
 	"github.com/kzfast/kzfast/internal/testutil/looptest"
 	"github.com/kzfast/kzfast/internal/testutil/recovery"
-	"github.com/kzfast/kzfast/internal/testutil/sitetest"
 	"github.com/kzfast/kzfast/internal/transport"
 	"github.com/kzfast/kzfast/internal/upstream"
 	"github.com/kzfast/kzfast/wsproto"
@@ -89,7 +89,7 @@ func (r *rig) proxy(o upstream.Options) *front.Route {
 
 // listen returns the function that accepts the clients of route.
 func (r *rig) listen(route *front.Route) func(session.Transport) session.Handler {
-	port := sitetest.Port(route)
+	port := handlertest.Port(route)
 	return func(t session.Transport) session.Handler { return r.worker.Open(t, port) }
 }
 

@@ -11,7 +11,7 @@ import (
 	"github.com/kzfast/kzfast/internal/front"
 	"github.com/kzfast/kzfast/internal/httpproto/headers"
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
-	"github.com/kzfast/kzfast/internal/testutil/sitetest"
+	"github.com/kzfast/kzfast/internal/testutil/handlertest"
 )
 
 func TestCompressedCopyChangesNoResponse(t *testing.T) {
@@ -146,11 +146,11 @@ func TestCompressedCopyFollowsTheHeadersOfItsRoute(t *testing.T) {
 		return &headers.Edit{Set: []http1.Field{{Name: []byte(name), Value: []byte(value)}}}
 	}
 	a := newApp(t, tree(t, map[string]string{"app.js": script}), 1<<20)
-	a.server = sitetest.Serve(t, &front.Route{Handler: a.Handler, Compresses: true, HandlerResponse: set("Vary", "Origin")})
+	a.server = handlertest.Serve(t, &front.Route{Handler: a.Handler, Compresses: true, HandlerResponse: set("Vary", "Origin")})
 	if got := a.awaitCopy(t, "/app.js", "gzip", script).Header["Vary"]; strings.Join(got, ",") != "Origin,Accept-Encoding" {
 		t.Errorf("Vary: %q", got)
 	}
-	a.server = sitetest.Serve(t, &front.Route{Handler: a.Handler, Compresses: true, HandlerResponse: set("Cache-Control", "no-transform")})
+	a.server = handlertest.Serve(t, &front.Route{Handler: a.Handler, Compresses: true, HandlerResponse: set("Cache-Control", "no-transform")})
 	if res, got := fetch(t, a.server, "GET", "/app.js", "Accept-Encoding: gzip"); got != script {
 		t.Errorf("with no-transform: %v", res.Header)
 	}

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/internal/front"
-	"github.com/kzfast/kzfast/internal/testutil/sitetest"
+	"github.com/kzfast/kzfast/internal/testutil/handlertest"
 )
 
 var buildDate = time.Date(2020, time.March, 1, 12, 0, 0, 0, time.UTC)
@@ -16,7 +16,7 @@ var buildDate = time.Date(2020, time.March, 1, 12, 0, 0, 0, time.UTC)
 // serveFilm returns a function that requests /film.mp4 in dir, and expects a status.
 func serveFilm(t *testing.T, dir string, exact bool) func(status int, lines ...string) http.Header {
 	h := newHandler(t, Options{Dir: dir, Memory: NewMemory(1 << 20), Ranges: true, ExactValidators: exact, Dates: new(Dates)})
-	server := sitetest.Serve(t, &front.Route{Handler: h})
+	server := handlertest.Serve(t, &front.Route{Handler: h})
 	return func(status int, lines ...string) http.Header {
 		t.Helper()
 		res, _ := fetch(t, server, "GET", "/film.mp4", lines...)
@@ -88,8 +88,8 @@ func TestFutureDateIsSentAsNow(t *testing.T) {
 		writeAt(t, filepath.Join(dir, "film.mp4"), build(1, size), time.Date(2200, time.January, 1, 0, 0, 0, 0, time.UTC))
 		get := serveFilm(t, dir, false)
 		head := get(200)
-		if sent := head.Get("Last-Modified"); sent != sitetest.Date {
-			t.Errorf("%d bytes: got Last-Modified %v, want %s", size, sent, sitetest.Date)
+		if sent := head.Get("Last-Modified"); sent != handlertest.Date {
+			t.Errorf("%d bytes: got Last-Modified %v, want %s", size, sent, handlertest.Date)
 		}
 		get(304, "If-None-Match: "+head.Get("ETag"))
 		get(206, "Range: bytes=100-", "If-Range: "+head.Get("ETag"))

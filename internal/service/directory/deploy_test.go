@@ -14,14 +14,14 @@ import (
 	"github.com/klauspost/compress/zstd"
 
 	"github.com/kzfast/kzfast/internal/front"
-	"github.com/kzfast/kzfast/internal/testutil/sitetest"
+	"github.com/kzfast/kzfast/internal/testutil/handlertest"
 	"github.com/kzfast/kzfast/internal/testutil/testkit"
 )
 
 // An app is a single-page application with compression, behind a real loop.
 type app struct {
 	*Handler
-	server *sitetest.Server
+	server *handlertest.Server
 }
 
 func newApp(t *testing.T, dir string, memory int64) *app {
@@ -29,7 +29,7 @@ func newApp(t *testing.T, dir string, memory int64) *app {
 	m := NewMemory(memory)
 	m.quiet = 20 * time.Millisecond // above a step of the clock for changes
 	a := &app{Handler: newHandler(t, Options{Dir: dir, Memory: m, Precompressed: true, Ranges: true, Welcome: "index.html", Fallback: "index.html"})}
-	a.server = sitetest.Serve(t, &front.Route{Handler: a.Handler, Compresses: true})
+	a.server = handlertest.Serve(t, &front.Route{Handler: a.Handler, Compresses: true})
 	return a
 }
 

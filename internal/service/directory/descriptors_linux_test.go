@@ -18,8 +18,8 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/kzfast/kzfast/internal/front"
+	"github.com/kzfast/kzfast/internal/testutil/handlertest"
 	"github.com/kzfast/kzfast/internal/testutil/integrity"
-	"github.com/kzfast/kzfast/internal/testutil/sitetest"
 	"github.com/kzfast/kzfast/internal/testutil/testkit"
 )
 
@@ -28,7 +28,7 @@ const mediumBytes, largeBytes = 900_000, 6 << 20
 
 // A fileSite serves files named 0, 1 and so on, which have the same content.
 type fileSite struct {
-	*sitetest.Server
+	*handlertest.Server
 	memory  *Memory
 	base    string
 	content []byte
@@ -44,7 +44,7 @@ func newFileSite(t *testing.T, count, size int, m *Memory, rate int64) *fileSite
 	s.base, m.quiet = tree(t, files), 0
 	route := &front.Route{Handler: newHandler(t, Options{Dir: s.base, Memory: m, Ranges: true}), Rate: rate}
 	route.Options.Tune = func(fd int) error { return unix.SetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_SNDBUF, 64<<10) }
-	s.Server = sitetest.Serve(t, route)
+	s.Server = handlertest.Serve(t, route)
 	return s
 }
 

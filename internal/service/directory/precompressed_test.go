@@ -12,13 +12,13 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/internal/front"
-	"github.com/kzfast/kzfast/internal/testutil/sitetest"
+	"github.com/kzfast/kzfast/internal/testutil/handlertest"
 )
 
 var scripts = map[string]string{"js": "text/javascript"}
 
 // fetch returns a response of s, whose body has been read.
-func fetch(t *testing.T, s *sitetest.Server, method, path string, lines ...string) (*http.Response, string) {
+func fetch(t *testing.T, s *handlertest.Server, method, path string, lines ...string) (*http.Response, string) {
 	t.Helper()
 	conn := s.Dial(t, method+" "+path+" HTTP/1.1\r\nHost: a\r\n"+strings.Join(append(lines, "\r\n"), "\r\n"))
 	defer conn.Close()
@@ -29,10 +29,10 @@ func fetch(t *testing.T, s *sitetest.Server, method, path string, lines ...strin
 	return res, string(body)
 }
 
-func serveCompressing(t *testing.T, base string) (*Handler, *sitetest.Server) {
+func serveCompressing(t *testing.T, base string) (*Handler, *handlertest.Server) {
 	t.Helper()
 	h := newHandler(t, Options{Dir: base, Precompressed: true, Ranges: true, MIME: scripts, Welcome: "app.js"})
-	return h, sitetest.Serve(t, &front.Route{Handler: h, Compresses: true})
+	return h, handlertest.Serve(t, &front.Route{Handler: h, Compresses: true})
 }
 
 func TestPrecompressedFilesAreNegotiated(t *testing.T) {

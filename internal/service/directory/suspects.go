@@ -7,20 +7,21 @@ import (
 	"strings"
 )
 
-// suspects describes where a scan has found the secrets, and so where their successors will be. Its methods look only at
-// the requested path: their cost does not depend on the secrets, nor do they wait for the secrets' file systems.
+// suspects records the names and folders in which the last scan found secrets, since a renewed secret appears in the
+// same place. Its methods examine only the requested path, so their cost does not depend on the number of secrets, and
+// they never wait for a secret's file system.
 //
-// Paths are not compared, because a mount can give one folder two real paths.
+// Folders are compared by inode, because a mount can give one folder two real paths.
 type suspects struct {
-	names   map[string]bool // names has those of all candidates. The value is false if they are all public.
-	folders map[fileID]bool // folders has those that hold a secret.
+	names   map[string]bool // the base name of each candidate, and whether a file of that name may be secret
+	folders map[fileID]bool // the folders that hold a secret
 	stores  []store
 }
 
-// An address is the way from a path to its file, which need not exist.
+// An address describes how a path leads to its file. The file need not exist.
 type address struct {
-	names  []string // names has those of the symbolic links and of the file.
-	folder fileID   // folder holds the file.
+	names  []string // the base names of the symbolic links on the way, and of the file
+	folder fileID   // the folder that holds the file
 }
 
 // A store is a folder below which new secrets may appear.
@@ -61,8 +62,8 @@ func (s *suspects) includesOld(names ...string) bool {
 	return slices.ContainsFunc(names, func(name string) bool { return s.names[name] })
 }
 
-// includesNew reports whether the file at place, which has changed since the scan, may be a secret. With a single hard
-// link, it has to be where the secrets are.
+// includesNew reports whether the file at the path place, which has changed since the scan, may be a secret. A file
+// with a single hard link can be a secret only if it has a secret's name or lies in a secret's folder.
 func (s *suspects) includesNew(place string, file state) bool {
 	if file.links > 1 {
 		return true
@@ -109,7 +110,7 @@ func followLinks(path string) (names []string, folder string) {
 // nameOf returns the last element of path, in lower case because some file systems ignore case.
 func nameOf(path string) string { return strings.ToLower(filepath.Base(path)) }
 
-// idOf returns the ID of what path leads to, or zero if there is nothing.
+// idOf returns the device and inode of the file or folder at path, or zero if it does not exist.
 func idOf(path string) fileID {
 	s, _ := newStep(path, true)
 	return s.id()

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/kzfast/kzfast/internal/testutil/sitetest"
+	"github.com/kzfast/kzfast/internal/testutil/handlertest"
 )
 
 // The clock and the modification time of every file in these tests.
@@ -70,7 +70,7 @@ func newHandler(t *testing.T, o Options) *Handler {
 // everything that comes back until the server closes.
 func raw(t *testing.T, h *Handler, request string) string {
 	t.Helper()
-	return sitetest.ServeSite(t, h).Raw(t, request)
+	return handlertest.ServeSite(t, h).Raw(t, request)
 }
 
 func errorText(line, server string, more string) string {

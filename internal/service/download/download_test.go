@@ -15,8 +15,8 @@ import (
 
 	"github.com/kzfast/kzfast/internal/front"
 	"github.com/kzfast/kzfast/internal/session/loophttp"
+	"github.com/kzfast/kzfast/internal/testutil/handlertest"
 	"github.com/kzfast/kzfast/internal/testutil/integrity"
-	"github.com/kzfast/kzfast/internal/testutil/sitetest"
 )
 
 // modes are the three ways from the file to the client.
@@ -81,7 +81,7 @@ func eachMode(t *testing.T, test func(*testing.T, *site)) {
 
 // dialSlow returns a client whose small window makes the server wait again and again.
 func dialSlow(t *testing.T, s *site, requests string) (*net.TCPConn, *bufio.Reader) {
-	c := sitetest.ServeSite(t, s).Dial(t, "")
+	c := handlertest.ServeSite(t, s).Dial(t, "")
 	c.SetReadBuffer(128 << 10)
 	io.WriteString(c, requests)
 	return c, bufio.NewReader(c)
@@ -135,7 +135,7 @@ func TestRateOfTheRouteHolds(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			s, began := newSite(t, 50_000, mode), time.Now()
-			r := respond(t, bufio.NewReader(sitetest.Serve(t, &front.Route{Handler: s, Rate: 100_000}).Dial(t, get)))
+			r := respond(t, bufio.NewReader(handlertest.Serve(t, &front.Route{Handler: s, Rate: 100_000}).Dial(t, get)))
 			if got, err := io.ReadAll(r.Body); err != nil || !bytes.Equal(got, s.content[1:]) {
 				t.Fatalf("%s%d bytes, %v", integrity.MarkRead(err), len(got), err)
 			}

@@ -10,8 +10,8 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/kzfast/kzfast/internal/session/loophttp"
+	"github.com/kzfast/kzfast/internal/testutil/handlertest"
 	"github.com/kzfast/kzfast/internal/testutil/integrity"
-	"github.com/kzfast/kzfast/internal/testutil/sitetest"
 	"github.com/kzfast/kzfast/internal/testutil/testkit"
 )
 
@@ -38,7 +38,7 @@ func TestRestoredDownloadUsesSendfile(t *testing.T) {
 	file := newSite(t, 3*minWindow, nil)
 	want := file.content[1000:]
 	fd := testkit.Must(unix.Dup(int(openLocal(t, file.path).Fd())))
-	server := sitetest.ServeSite(t, &restoringSite{DownloadSnapshot{FD: fd, Offset: 1000, Left: int64(len(want))}})
+	server := handlertest.ServeSite(t, &restoringSite{DownloadSnapshot{FD: fd, Offset: 1000, Left: int64(len(want))}})
 	if got, err := io.ReadAll(respond(t, bufio.NewReader(server.Dial(t, get))).Body); err != nil || !bytes.Equal(got, want) {
 		t.Fatalf("%s%d bytes, %v", integrity.MarkRead(err), len(got), err)
 	}

@@ -33,7 +33,7 @@ func (s *Service) Open(session.Channel, *session.Request) session.Receiver {
 	return s
 }
 
-// Keep implements [session.Session].
+// Snapshot implements [session.Session].
 func (s *Service) Snapshot(session.Passage) (any, bool) { return nil, true }
 
 // Continue implements [session.Continuer].

@@ -14,7 +14,7 @@ type repeater struct {
 	message session.Assembler
 }
 
-// Keep implements [session.Session].
+// Snapshot implements [session.Session].
 func (r *repeater) Snapshot(session.Passage) (any, bool) { return r.message.Keep(), true }
 
 // Frame implements [session.Receiver].

@@ -4,12 +4,12 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/kzfast/kzfast/internal/testutil/sitetest"
+	"github.com/kzfast/kzfast/internal/testutil/handlertest"
 )
 
 func TestAnswersByteExact(t *testing.T) {
 	const host = " HTTP/1.1\r\nHost: evil.test\r\nConnection: close\r\n\r\n"
-	const common = "Date: " + sitetest.Date + "\r\nLocation: https://www.example.com/a?b=c\r\nServer: Kaazing Gateway\r\n"
+	const common = "Date: " + handlertest.Date + "\r\nLocation: https://www.example.com/a?b=c\r\nServer: Kaazing Gateway\r\n"
 	const last = "Connection: close\r\n\r\n"
 	tests := []struct {
 		name    string
@@ -31,7 +31,7 @@ func TestAnswersByteExact(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if got := sitetest.ServeSite(t, h).Raw(t, tt.request); got != tt.want {
+			if got := handlertest.ServeSite(t, h).Raw(t, tt.request); got != tt.want {
 				t.Errorf("got\n%q\nwant\n%q", got, tt.want)
 			}
 		})

@@ -18,18 +18,18 @@ import (
 
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/service/httpadapter"
+	"github.com/kzfast/kzfast/internal/testutil/handlertest"
 	"github.com/kzfast/kzfast/internal/testutil/integrity"
-	"github.com/kzfast/kzfast/internal/testutil/sitetest"
 	"github.com/kzfast/kzfast/internal/testutil/testkit"
 )
 
-func serve(t *testing.T, o httpadapter.Options, h http.HandlerFunc) *sitetest.Server {
-	return sitetest.ServeSite(t, httpadapter.New(h, o))
+func serve(t *testing.T, o httpadapter.Options, h http.HandlerFunc) *handlertest.Server {
+	return handlertest.ServeSite(t, httpadapter.New(h, o))
 }
 
 const (
 	get  = "GET / HTTP/1.1\r\nHost: a\r\nConnection: close\r\n\r\n"
-	ours = "Date: " + sitetest.Date + "\r\nServer: Kaazing Gateway\r\n"
+	ours = "Date: " + handlertest.Date + "\r\nServer: Kaazing Gateway\r\n"
 	head = "HTTP/1.1 200 OK\r\n"
 	last = "Connection: close\r\n"
 	text = "Content-Type: text/plain; charset=utf-8\r\n"

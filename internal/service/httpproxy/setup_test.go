@@ -24,7 +24,7 @@ import (
 	"github.com/kzfast/kzfast/internal/httpproto/origin"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/testutil/freeport"
-	"github.com/kzfast/kzfast/internal/testutil/sitetest"
+	"github.com/kzfast/kzfast/internal/testutil/handlertest"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -61,7 +61,7 @@ func (r *rig) on(fn func()) {
 }
 
 // engine is the one that the loop belongs to.
-func (r *rig) engine() *engine.Engine { return r.worker.Loop.(sitetest.Loop).Engine() }
+func (r *rig) engine() *engine.Engine { return r.worker.Loop.(handlertest.Loop).Engine() }
 
 // only is a router that knows one route.
 type only struct{ to *front.Route }
@@ -126,7 +126,7 @@ func serveAs(t testing.TB, back string, o Options, u *user) (*rig, string) {
 	}
 	e, err := engine.New(engine.Options{Loops: 1, KernelBuffer: 1 << 20})
 	check(t, err)
-	w := front.NewWorker(sitetest.Loop{Loop: e.Loop(0)}, 0, &front.Options{Server: "Kaazing Gateway"})
+	w := front.NewWorker(handlertest.Loop{Loop: e.Loop(0)}, 0, &front.Options{Server: "Kaazing Gateway"})
 	o.Workers = func() []*session.Worker { return []*session.Worker{w.Worker} }
 	o.Resources = func() Resources { return e }
 	h := New(o)

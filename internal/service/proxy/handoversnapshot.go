@@ -95,7 +95,7 @@ type HandoverStatsSnapshot struct {
 
 func (s *HandoverStats) snapshot() *HandoverStatsSnapshot {
 	t := s.Totals()
-	return &HandoverStatsSnapshot{t.Results[moved], t.Results[timedOut], t.Results[notReplayable], t.Results[tooManyHops], t.Replayed, s.gaps.Keep()}
+	return &HandoverStatsSnapshot{t.Results[moved], t.Results[timedOut], t.Results[notReplayable], t.Results[tooManyHops], t.Replayed, s.gaps.Encode()}
 }
 
 func (s *HandoverStats) restore(k *HandoverStatsSnapshot) {

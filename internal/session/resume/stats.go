@@ -51,7 +51,7 @@ type StatsSnapshot struct {
 
 // Snapshot returns the counters for a binary upgrade. Gauges are omitted, because restoring the sessions rebuilds them.
 func (s *Stats) Snapshot() StatsSnapshot {
-	k := StatsSnapshot{Expired: s.Expired.Load(), Evicted: s.Evicted.Load(), Displaced: s.Displaced.Load(), Gaps: s.Gaps.Keep()}
+	k := StatsSnapshot{Expired: s.Expired.Load(), Evicted: s.Evicted.Load(), Displaced: s.Displaced.Load(), Gaps: s.Gaps.Encode()}
 	for i := range s.Returns {
 		k.Returns = append(k.Returns, s.Returns[i].Load())
 	}

@@ -29,10 +29,10 @@ type WebSocketSnapshot struct {
 	PongOwed  bool
 	Pong      []byte
 	Heartbeat []byte
-	Progress  bool         // The client gets progress reports.
-	Marks     bool         // The client is sent position markers; see [session.Positions].
-	Mover     string       // Mover is the client's [session.MoveToken], or "" once it was asked to move.
-	Deflate   *KeptDeflate // Deflate is nil unless the client has negotiated permessage-deflate.
+	Progress  bool                 // The client gets progress reports.
+	Marks     bool                 // The client is sent position markers; see [session.Positions].
+	Mover     string               // Mover is the client's [session.MoveToken], or "" once it was asked to move.
+	Deflate   *CompressionSnapshot // Deflate is nil unless the client has negotiated permessage-deflate.
 	Extension *ExtensionSnapshot
 	Deflates  bool          // The peer is a backend that has negotiated permessage-deflate.
 	Mask      [4]byte       // Mask is the masking key of the frame that is being sent to a backend.
@@ -47,8 +47,8 @@ type WebSocketSnapshot struct {
 	Workload time.Duration    // Workload is the backend's remaining work, for release 1.6.0, which lacks Done.
 }
 
-// A KeptDeflate is the snapshot of the incomplete compressed messages from and to a client.
-type KeptDeflate struct {
+// A CompressionSnapshot is the snapshot of the incomplete compressed messages from and to a client.
+type CompressionSnapshot struct {
 	Open    bool
 	Op      wsproto.Opcode
 	Message []byte
@@ -145,8 +145,8 @@ func (k *ExtensionSnapshot) open(w *session.Worker) *extension {
 	}
 }
 
-func (c *compression) snapshot() *KeptDeflate {
-	k := &KeptDeflate{Op: c.op, Begun: c.out.begun, InFrame: c.out.inFrame}
+func (c *compression) snapshot() *CompressionSnapshot {
+	k := &CompressionSnapshot{Op: c.op, Begun: c.out.begun, InFrame: c.out.inFrame}
 	if c.out.part != nil {
 		k.Part = slices.Clone(c.out.part.B)
 	}

@@ -12,7 +12,7 @@ import (
 // their peers and sockets are.
 type Passage[T any] struct{ Conns []*Conn }
 
-// Keep takes t, which is a [Conn], unless that is still being dialled.
+// Save takes t, which is a [Conn], unless that is still being dialled.
 func (p *Passage[T]) Save(t T) (int, bool) {
 	c := any(t).(*Conn)
 	if c.Dialling {

@@ -42,7 +42,7 @@ func Snapshot(list []*Stats) (saved []KeptBackEnd) {
 }
 
 func (b *Stats) snapshot() KeptBackEnd {
-	k := KeptBackEnd{URI: b.uri, FailedProbes: b.probes[0].Load(), Probes: b.probes[1].Load(), Took: b.connectTimes.Keep(), Gone: b.probeFailed.Load()}
+	k := KeptBackEnd{URI: b.uri, FailedProbes: b.probes[0].Load(), Probes: b.probes[1].Load(), Took: b.connectTimes.Encode(), Gone: b.probeFailed.Load()}
 	for i, n := range k.results() {
 		*n = b.connects[i].Load()
 	}

@@ -56,8 +56,8 @@ func (h *Histogram) Snapshot() (counts [len(Bounds) + 1]uint64, sum float64) {
 	return counts, time.Duration(all.sum.Load()).Seconds()
 }
 
-// Keep encodes h for a binary upgrade: the sum in nanoseconds, then the count in each bucket.
-func (h *Histogram) Keep() (b []byte) {
+// Encode encodes h for a binary upgrade: the sum in nanoseconds, then the count in each bucket.
+func (h *Histogram) Encode() (b []byte) {
 	all := h.readable()
 	b = binary.AppendVarint(nil, all.sum.Load())
 	for i := range all.counts {

@@ -16,7 +16,7 @@ func TestHistogram(t *testing.T) {
 	}
 	var next Histogram
 	next.Add(time.Second)
-	next.Continue(h.Keep())
+	next.Continue(h.Encode())
 	if counts, sum := next.Read(); counts[0] != 2 || counts[10] != 1 || counts[14] != 1 || sum != 71.001001 {
 		t.Errorf("the new process has %v, sum %v", counts, sum)
 	}

@@ -23,18 +23,18 @@ import (
 // OwnershipOf returns [front.Route].Ownership for r, the route of the accept a. earlier holds the routes already built
 // for the service c.
 func OwnershipOf(r *front.Route, c *conf.Service, a *conf.Accept, earlier []*front.Route) *resolve.Ownership {
-	site, limits := cmp.Or(c.Site, c), r.Options.Clients
-	o := &resolve.Ownership{Service: site.Name, IsForHTTPProxy: c.Site != nil, IsForAnyHost: a.URI.Anywhere()}
-	if site.Name == "" {
-		o.Service = site.Pos.String()
+	service, limits := cmp.Or(c.Site, c), r.Options.Clients
+	o := &resolve.Ownership{Service: service.Name, IsForHTTPProxy: c.Site != nil, IsForAnyHost: a.URI.Anywhere()}
+	if service.Name == "" {
+		o.Service = service.Pos.String()
 	}
 	if len(earlier) > 0 {
 		o.Backends = earlier[0].Ownership.Backends
 	} else {
 		o.Backends = backendsOf(c)
 	}
-	o.Restricts = r.NeedsLogin() || limits != nil || len(site.CrossSite) > 0 || r.MaxBody > 0 || r.RefusalStatus != 0
-	switch p := site.HTTPProxy; {
+	o.Restricts = r.NeedsLogin() || limits != nil || len(service.CrossSite) > 0 || r.MaxBody > 0 || r.RefusalStatus != 0
+	switch p := service.HTTPProxy; {
 	case p == nil, c.Site != nil && p.SeparatesWebSockets(): // a proxy service replaces both forwarding headers
 	case p.UseForwarded != mode.Inject && len(c.AcceptOptions.TrustedProxies) == 0:
 		o.PassedHosts = r.Request.PassedHosts(headers.Hosts{Any: true})
@@ -352,7 +352,7 @@ func (h *host) bySlashes(path []byte, kind resolve.Kind, r *front.Route) *front.
 // keepsPath reports whether the path belongs to r, its route at h, no matter how the backend interprets it. r may be
 // nil.
 func (s *ownerSearch) keepsPath(h *host, r *front.Route) bool {
-	return r != nil && (!isBeside(s.path, r) || s.isOwnService(r) && !s.servesSiteAbove(h))
+	return r != nil && (!isBeside(s.path, r) || s.isOwnService(r) && !s.servesBackendAbove(h))
 }
 
 // servesPath reports whether h serves the path under every interpretation, by r or by an accept above it. r is the
@@ -374,10 +374,10 @@ func (s *ownerSearch) isOwnService(r *front.Route) bool {
 	return s.own.Balancer == nil && a != nil && b != nil && (a.Service == b.Service || s.balancesOwn(r))
 }
 
-// servesSiteAbove reports whether any accept above the path leads to the request's backend, at h or at another matching
+// servesBackendAbove reports whether any accept above the path leads to the request's backend, at h or at another matching
 // host. h may be nil. Accepts in between need not have a backend, such as an http.response that hides part of a
 // website.
-func (s *ownerSearch) servesSiteAbove(h *host) bool {
+func (s *ownerSearch) servesBackendAbove(h *host) bool {
 	leadsThere := func(h *host) bool {
 		return h != nil && h.bindings.find(s.path, func(b *binding) bool {
 			return below(s.path, strings.TrimSuffix(b.path, "/")) && s.mayShareBackend(b.route)

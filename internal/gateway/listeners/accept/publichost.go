@@ -155,24 +155,24 @@ type urlCache map[*conf.Service]*serviceURLs
 
 // urlsOf returns the URLs of c, whose routes have the ownership o. It returns nil if c has only one URL.
 func (cache urlCache) urlsOf(c *conf.Service, o *resolve.Ownership) *serviceURLs {
-	site := cmp.Or(c.Site, c)
-	if urls := cache[site]; urls != nil || len(site.Accepts)+len(site.Balances) == 1 {
+	service := cmp.Or(c.Site, c)
+	if urls := cache[service]; urls != nil || len(service.Accepts)+len(service.Balances) == 1 {
 		return urls
 	}
 	urls := &serviceURLs{accepts: make(map[acceptURL]bool), balancers: make(map[hostPattern][]*front.Route)}
-	for _, a := range site.Accepts {
+	for _, a := range service.Accepts {
 		for _, p := range patternsOf(a.URI) {
 			urls.accepts[acceptURL{p, a.URI.Path}] = true
 		}
 	}
-	for _, u := range site.Balances {
+	for _, u := range service.Balances {
 		balancer := &front.Route{Ownership: o}
 		balancer.Path = u.Path
 		for _, p := range patternsOf(u) {
 			urls.balancers[p] = append(urls.balancers[p], balancer)
 		}
 	}
-	cache[site] = urls
+	cache[service] = urls
 	return urls
 }
 
@@ -207,7 +207,7 @@ func (t *routes) appendOwnersAt(dst []*front.Route, own *front.Route, host, path
 	}
 	var balancers []*front.Route
 	rest, isCovered := bytes.CutPrefix(path, []byte(own.Path))
-	if urls := t.urlsOf[own]; urls != nil && isCovered && (!isBeside(path, own) || !s.servesSiteAbove(nil)) {
+	if urls := t.urlsOf[own]; urls != nil && isCovered && (!isBeside(path, own) || !s.servesBackendAbove(nil)) {
 		name := http1.TrimPort(host)
 		balancers, s.lowestRank = urls.match(name, own.Path, true)
 		// Ignore balancers with a wildcard host unless the request is known to be relayed, or they are open to any

@@ -39,8 +39,8 @@ func (p *Info) Describe() *api.Process {
 	}
 }
 
-// FillFigures adds the process's connections, CPU, memory and open files to f.
-func (p *Info) FillFigures(f *api.Figures) {
+// FillStats adds the process's connections, CPU, memory and open files to f.
+func (p *Info) FillStats(f *api.Figures) {
 	s := p.Engine.Stats()
 	for _, p := range s.Ports[1:] {
 		f.Connections += int(p.Conns)

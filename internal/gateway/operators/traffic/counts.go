@@ -53,12 +53,12 @@ func (t *Traffic) counts() (list []*count) {
 		dialed  bool
 	}
 	sums := make(map[key]*count)
-	var tallies []session.Tally
+	var counters []session.Tally
 	for _, c := range collect(t.Sessions, t.loopReports.copies, copyCounters) {
-		tallies = append(tallies, c.counters...)
+		counters = append(counters, c.counters...)
 	}
-	for i := range tallies {
-		a := &tallies[i]
+	for i := range counters {
+		a := &counters[i]
 		service, known := t.Service(a.Route)
 		if !known || a.Route == nil && a.Dialed {
 			continue // a nested handshake inside a WebSocket, or a backend connection that has no client yet

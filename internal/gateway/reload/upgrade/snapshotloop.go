@@ -32,9 +32,9 @@ type LoopState struct {
 // batchSize is how many saved connections or sessions are written to the temporary file at once.
 const batchSize = 512
 
-// A keptLent holds the shared buffers in one connection's send queue. They are all saved in one table, so that a broadcast
+// A lentRow holds the shared buffers in one connection's send queue. They are all saved in one table, so that a broadcast
 // message that is queued for many clients is stored only once.
-type keptLent struct {
+type lentRow struct {
 	Stream int
 	Chunks []engine.KeptChunk
 }
@@ -68,10 +68,10 @@ func (l *LoopState) spoolSessions() error {
 }
 
 func (l *LoopState) spoolStreams() error {
-	var lent []keptLent
+	var lent []lentRow
 	for i := range l.StreamRows {
 		if c := &l.StreamRows[i].Conn; c.Lent != nil {
-			lent, c.Lent = append(lent, keptLent{i, c.Lent}), nil
+			lent, c.Lent = append(lent, lentRow{i, c.Lent}), nil
 		}
 	}
 	l.Spool.Streams, l.Spool.Lent = len(l.StreamRows), columns.Of(lent)
@@ -123,7 +123,7 @@ func (l *LoopState) readSpool() error {
 			return err
 		}
 	}
-	var lent []keptLent
+	var lent []lentRow
 	err := columns.Into(l.Spool.Lent, &lent)
 	for _, k := range lent {
 		if k.Stream < 0 || k.Stream >= len(l.StreamRows) {

@@ -255,7 +255,7 @@ func (e *Conn) waiting() int {
 	return e.sending + len(e.out.B)
 }
 
-// Over implements [session.Channel].
+// Congested implements [session.Channel].
 func (e *Conn) Congested() bool {
 	e.high = cmp.Or(e.high, 64<<10)
 	e.full = e.full || e.waiting() > e.high

@@ -1,5 +1,5 @@
-// Package sitetest runs a [loophttp.Handler] behind a real event loop and HTTP server, for tests.
-package sitetest
+// Package handlertest runs a [loophttp.Handler] behind a real event loop and HTTP server, for tests.
+package handlertest
 
 import (
 	"context"
