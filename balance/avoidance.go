@@ -16,8 +16,8 @@ import (
 // Before a target is declared unhealthy, a few of its clients may be sent elsewhere as a control group, to test whether
 // other members can serve them.
 
-// recordFor returns the health record that decides whether t is avoided. isProxied is true if this member serves or relays
-// the client instead of redirecting it. Such a client need not reach t by itself, so lost redirects do not count
+// recordFor returns the health record that decides whether t is avoided. isProxied is true if this member serves or
+// relays the client instead of redirecting it. Such a client need not reach t by itself, so lost redirects do not count
 // against t.
 func (t *Target) recordFor(isProxied bool) *healthRecord {
 	if isProxied || t.sessions.verdict.Load().IsAvoided {
@@ -31,8 +31,8 @@ func (t *Target) verdict(isProxied bool) *outcomes.Verdict {
 	return t.recordFor(isProxied).verdict.Load()
 }
 
-// pickAvoidingUnhealthy chooses a target in a group where some targets are avoided as unhealthy. It returns a healthy one,
-// unless the client is a recovery trial, or has failed to connect to the healthy ones.
+// pickAvoidingUnhealthy chooses a target in a group where some targets are avoided as unhealthy. It returns a healthy
+// one, unless the client is a recovery trial, or has failed to connect to the healthy ones.
 func (d *Directory) pickAvoidingUnhealthy(g *group, q *Query, isProxied bool) *Target {
 	// A client that keeps returning to the balancer after redirects to a healthy member may be able to reach only an
 	// unhealthy one, for example through a VPN. So all targets are candidates for that client.
@@ -150,17 +150,17 @@ func (d *Directory) NeedsAddress(q *Query) bool {
 	return q.Affinity == ByCookieOrAddress || q.Cookie.n > 0 && d.table.Load().hasFailing
 }
 
-// NeedsNewTimestamp reports whether the affinity cookie c needs a new timestamp: it names the avoided target t, and dates from
-// before t became unhealthy. Any response should then renew the cookie, even an error response. The new timestamp
-// shows later picks that the client has tried t and may be sent elsewhere.
+// NeedsNewTimestamp reports whether the affinity cookie c needs a new timestamp: it names the avoided target t, and
+// dates from before t became unhealthy. Any response should then renew the cookie, even an error response. The new
+// timestamp shows later picks that the client has tried t and may be sent elsewhere.
 func (c *Cookie) NeedsNewTimestamp(t *Target) bool {
 	v := t.verdict(false)
 	return v.IsAvoided && c.Outcome(t) == Hit && c.date(&t.ids).Before(v.Since)
 }
 
-// isDroppingClients reports whether t has received far more new clients than other targets, and yet has fewer connections
-// than average. It is probably dropping them, so its low load must not attract this client. The result is false for a
-// client that is being rebalanced, because rebalancing has its own limits.
+// isDroppingClients reports whether t has received far more new clients than other targets, and yet has fewer
+// connections than average. It is probably dropping them, so its low load must not attract this client. The result is
+// false for a client that is being rebalanced, because rebalancing has its own limits.
 func (q *Query) isDroppingClients(t *Target) bool {
 	return !q.IsMoving && t.sessions.verdict.Load().ExceedsShare
 }

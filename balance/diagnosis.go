@@ -12,8 +12,8 @@ import (
 type Diagnosis struct {
 	// Member is the ID of the cluster member.
 	Member string
-	// Condition is [Failing] if a service fails its clients, [Unreached] if redirected clients do not arrive, and [Active]
-	// if the member is healthy.
+	// Condition is [Failing] if a service fails its clients, [Unreached] if redirected clients do not arrive, and
+	// [Active] if the member is healthy.
 	Condition Standing
 	// IsAvoided is true if balancers send no new clients to the member. An unhealthy member is not avoided if balancers
 	// are configured only to observe, or if it takes no clients anyway.
@@ -29,8 +29,8 @@ type Diagnosis struct {
 	total outcomes.Estimate
 }
 
-// SuccessRate returns the fraction of recent clients that have succeeded, rounded down to three decimals, or nil if none
-// have been reported. It is 0 while the member is unhealthy: such a member gets so few clients that its earlier
+// SuccessRate returns the fraction of recent clients that have succeeded, rounded down to three decimals, or nil if
+// none have been reported. It is 0 while the member is unhealthy: such a member gets so few clients that its earlier
 // successes would still dominate the rate.
 func (x *Diagnosis) SuccessRate() *float64 {
 	share, ok := x.total.Share()
@@ -139,8 +139,8 @@ type Peer struct {
 	// IsUnproven is true if none of the member's services is known to work: each has had no client yet, or has failed
 	// its latest one. Conns may then include clients that are waiting for a backend that is down.
 	IsUnproven bool
-	// IsFailing is true if each of the member's services has failed at least two clients in a row. This warns rebalancing
-	// before there are enough failures to declare the member unhealthy.
+	// IsFailing is true if each of the member's services has failed at least two clients in a row. This warns
+	// rebalancing before there are enough failures to declare the member unhealthy.
 	IsFailing bool
 }
 

@@ -18,8 +18,8 @@ import (
 // serviceKey returns the hash that identifies a service in health reports, which have no room for names.
 func serviceKey(name string) uint32 { return crc32.ChecksumIEEE([]byte(name)) }
 
-// AppendHealthReport appends this member's health report, of at most limit bytes, to dst. services holds the success and
-// failure statistics of the local services, by name. The report is also applied to d, so that this member judges
+// AppendHealthReport appends this member's health report, of at most limit bytes, to dst. services holds the success
+// and failure statistics of the local services, by name. The report is also applied to d, so that this member judges
 // itself as the others do. Call it once in each [outcomes.Tick].
 func (d *Directory) AppendHealthReport(dst []byte, services map[string]outcomes.Estimate, limit int) []byte {
 	d.mu.Lock()
@@ -85,8 +85,8 @@ func (l lastReports) order(services map[string]outcomes.Estimate) []string {
 	})
 }
 
-// ApplyHealthReport applies a health report that another member has encoded with [Directory.AppendHealthReport]. The report is
-// empty if that member runs a release before 1.7.0.
+// ApplyHealthReport applies a health report that another member has encoded with [Directory.AppendHealthReport]. The
+// report is empty if that member runs a release before 1.7.0.
 func (d *Directory) ApplyHealthReport(member string, report []byte) {
 	d.mu.Lock()
 	defer d.mu.Unlock()

@@ -56,8 +56,8 @@ type SharedTarget struct {
 	URI, Host string
 	// Members holds the sorted IDs of the members that advertise the URI.
 	Members []string
-	// IsLikelyClone is true if some other member behind the same balancer shares none of its URIs. That suggests a cloned
-	// machine, because behind a load balancer all members would have the same URI.
+	// IsLikelyClone is true if some other member behind the same balancer shares none of its URIs. That suggests a
+	// cloned machine, because behind a load balancer all members would have the same URI.
 	IsLikelyClone bool
 }
 

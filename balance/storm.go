@@ -15,12 +15,13 @@ const stormTime = 20 * time.Second
 type lostMembers struct {
 	// until maps the ID of each lost member to the end of its clients' reconnect storm. It is guarded by Directory.mu.
 	until map[string]time.Time
-	// last is the time at which the last storm ends, in monotonic nanoseconds, or 0. Event loops read it without a lock.
+	// last is the time at which the last storm ends, in monotonic nanoseconds, or 0. Event loops read it without a
+	// lock.
 	last atomic.Int64
 }
 
-// IsReconnectStorm reports whether the clients of a lost member are probably reconnecting all at once: another member died,
-// left or became unreachable within the last 20 s, and has not returned. It takes no lock.
+// IsReconnectStorm reports whether the clients of a lost member are probably reconnecting all at once: another member
+// died, left or became unreachable within the last 20 s, and has not returned. It takes no lock.
 func (d *Directory) IsReconnectStorm(now time.Time) bool {
 	return monotonic.Nanos(now) < d.losses.last.Load()
 }

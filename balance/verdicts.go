@@ -19,8 +19,8 @@ import (
 type healthRecord struct {
 	// estimate holds the reported successes and failures. It is guarded by Directory.mu.
 	estimate outcomes.Estimate
-	// assessment is the result of the latest health evaluation, with the history that the next one needs. It is guarded by
-	// Directory.mu.
+	// assessment is the result of the latest health evaluation, with the history that the next one needs. It is guarded
+	// by Directory.mu.
 	assessment outcomes.Assessment
 
 	// verdict is a copy of assessment.Verdict that picks can read without a lock. It is never nil.

@@ -11,8 +11,8 @@ import (
 	"github.com/kzfast/kzfast/wsproto"
 )
 
-// An affinityJar can withhold a balancer's affinity cookie until the balancer sets another. It deletes nothing from the jar
-// that it wraps, which the application may share with other clients.
+// An affinityJar can withhold a balancer's affinity cookie until the balancer sets another. It deletes nothing from the
+// jar that it wraps, which the application may share with other clients.
 type affinityJar struct {
 	http.CookieJar
 	isWithheld atomic.Bool

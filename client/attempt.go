@@ -15,8 +15,8 @@ type Attempt struct {
 	URI          string      // as given to [New] or [Dial]
 	Header       http.Header // a copy of Options.Header, never nil
 	Subprotocols []string    // a copy of Options.Subprotocols
-	// Last is the error that ended the previous attempt or connection. It is nil for the first attempt, and while the client moves
-	// from one connection to the next.
+	// Last is the error that ended the previous attempt or connection. It is nil for the first attempt, and while the
+	// client moves from one connection to the next.
 	Last error
 }
 

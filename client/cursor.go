@@ -8,9 +8,9 @@ import (
 	"time"
 )
 
-// positionHeader requests position markers from a service, and carries the client's current position. A service that supports
-// them first sends the text U+F0FF "P" TOKEN ID. After that, a text with the same prefix gives the position of the preceding
-// message, and U+F0FF "G" TOKEN MILLISECONDS reports a gap. Markers are hidden from the application
+// positionHeader requests position markers from a service, and carries the client's current position. A service that
+// supports them first sends the text U+F0FF "P" TOKEN ID. After that, a text with the same prefix gives the position of
+// the preceding message, and U+F0FF "G" TOKEN MILLISECONDS reports a gap. Markers are hidden from the application
 // (docs/reference/protocol.md).
 const positionHeader = "Kz-Position"
 

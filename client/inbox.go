@@ -6,8 +6,9 @@ import (
 	"time"
 )
 
-// An inbox normally buffers a few messages and then applies back-pressure. It grows when the peer must be read from: during
-// the closing handshake, and while a write is blocked, since the peer may not read until its own write completes.
+// An inbox normally buffers a few messages and then applies back-pressure. It grows when the peer must be read from:
+// during the closing handshake, and while a write is blocked, since the peer may not read until its own write
+// completes.
 const (
 	inboxSize         = 4
 	maxInboxBytes     = 64 << 20 // limit of a grown inbox; each message counts its length plus perMessage

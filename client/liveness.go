@@ -54,8 +54,8 @@ func (c *Conn) clearSuspicion() {
 	}
 }
 
-// keepalive is the keepalive goroutine. It pings a silent peer, responds to the peer's pings, and marks the connection as
-// suspect when nothing moves.
+// keepalive is the keepalive goroutine. It pings a silent peer, responds to the peer's pings, and marks the connection
+// as suspect when nothing moves.
 func (c *Conn) keepalive() {
 	t := time.NewTimer(max(c.o.Ping, 0))
 	defer t.Stop()
@@ -106,8 +106,8 @@ func (c *Conn) suspect() {
 	c.suspicions <- silent
 }
 
-// pingIfSilent pings the peer once per period of silence. It returns the time until it should be called again, or 0 or less
-// if the peer has timed out.
+// pingIfSilent pings the peer once per period of silence. It returns the time until it should be called again, or 0 or
+// less if the peer has timed out.
 func (c *Conn) pingIfSilent(last *pingRecord) time.Duration {
 	heard := c.lastLife.Load()
 	silent := time.Since(c.born) - time.Duration(heard)

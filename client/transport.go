@@ -37,8 +37,8 @@ const defaultSilence = 15 * time.Second
 // resumeTimeout is the timeout of the first attempt to resume a stream. Later attempts get up to eight times as long.
 const resumeTimeout = 3 * time.Second
 
-// maxRead bounds a read of a stream, in bytes. The reader of net/http returns only when the buffer is full or a chunk ends,
-// so a larger read would hide the progress of a slow link.
+// maxRead bounds a read of a stream, in bytes. The reader of net/http returns only when the buffer is full or a chunk
+// ends, so a larger read would hide the progress of a slow link.
 const maxRead = 16 << 10
 
 // RoundTrip implements [http.RoundTripper].

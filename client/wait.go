@@ -51,7 +51,8 @@ func (p *waitProbe) run(ctx context.Context, delay time.Duration) {
 	}
 }
 
-// send makes one request and reads the whole response. It returns the status, or 0 unless a gateway has understood the probe.
+// send makes one request and reads the whole response. It returns the status, or 0 unless a gateway has understood the
+// probe.
 func (p *waitProbe) send(ctx context.Context) (status int) {
 	c, err := p.d.connect(ctx, p.route, p.addr)
 	if err != nil {

@@ -10,8 +10,8 @@ import (
 	"time"
 )
 
-// A member that listens on a wildcard address must find out at which local address the others reach it. That is the source
-// address of its route to them.
+// A member that listens on a wildcard address must find out at which local address the others reach it. That is the
+// source address of its route to them.
 
 // findTimeout bounds the DNS lookups of the seeds. It can be short, because the gateway has already started these
 // lookups while loading its configuration.

@@ -10,12 +10,12 @@ import (
 	"time"
 )
 
-// Without a key, any host that reaches a member's port can join it. If the port is public, [Options].OnlySeeds turns the seeds
-// into an allow list: every member must have a seed's address, and the port talks to no other host (firewall.go). Two members
-// must therefore list each other. Excluded members are reported.
+// Without a key, any host that reaches a member's port can join it. If the port is public, [Options].OnlySeeds turns
+// the seeds into an allow list: every member must have a seed's address, and the port talks to no other host
+// (firewall.go). Two members must therefore list each other. Excluded members are reported.
 
-// allowedTTL is how long an address stays allowed after its host name last resolved to it, since a DNS server may return only
-// some of many addresses at a time. Nothing expires while the name does not resolve.
+// allowedTTL is how long an address stays allowed after its host name last resolved to it, since a DNS server may
+// return only some of many addresses at a time. Nothing expires while the name does not resolve.
 const allowedTTL = 10 * time.Minute
 
 // errUnnamed is the error for an address that is not on the allow list. gossipLog recognizes it in memberlist's log

@@ -55,7 +55,8 @@ func (r *record) withAttachment(b []byte) *record {
 	return r
 }
 
-// attachmentIn returns the attachment among the fields of a record. Malformed fields are ignored, as in earlier releases.
+// attachmentIn returns the attachment among the fields of a record. Malformed fields are ignored, as in earlier
+// releases.
 func attachmentIn(fields []byte) (b []byte) {
 	_ = formats.Each(fields, func(tag uint64, v []byte) error {
 		if tag == tagAttachment {

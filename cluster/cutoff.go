@@ -1,7 +1,7 @@
 package cluster
 
-// IsCutOff reports whether other members may be running that this one cannot reach yet: a seed's name does not resolve, or a
-// seed has neither accepted nor refused a connection.
+// IsCutOff reports whether other members may be running that this one cannot reach yet: a seed's name does not resolve,
+// or a seed has neither accepted nor refused a connection.
 func (c *Cluster) IsCutOff() bool { return c.heal.isCutOff() }
 
 func (h *healer) isCutOff() bool {

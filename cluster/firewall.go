@@ -19,8 +19,8 @@ const (
 
 // A firewall sits between the sockets and the mux, and passes only traffic from and to hosts on the allow list.
 //
-// The source of a packet can be spoofed, unlike that of a stream, so only probes and their acks pass as packets. Any other
-// message is gossip: it is dropped, and triggers a push/pull with the members on the sender's host.
+// The source of a packet can be spoofed, unlike that of a stream, so only probes and their acks pass as packets. Any
+// other message is gossip: it is dropped, and triggers a push/pull with the members on the sender's host.
 type firewall struct {
 	memberlist.Transport // the sockets
 	allowed              *allowlist
@@ -110,8 +110,8 @@ func (f *firewall) filterStreams() {
 	}
 }
 
-// reject closes a stream from an unlisted host without replying. If the stream starts with this cluster's label, it probably
-// comes from a member that is missing from the list, which is reported.
+// reject closes a stream from an unlisted host without replying. If the stream starts with this cluster's label, it
+// probably comes from a member that is missing from the list, which is reported.
 func (f *firewall) reject(c net.Conn) {
 	select {
 	case f.strangers <- struct{}{}:

@@ -16,7 +16,8 @@ func (c *Cluster) publishInstances() {
 }
 
 // FindInstance returns the other member with that instance if it is online, or has been declared dead less than
-// tolerance ago and so may only be frozen. A member that has left or restarted is not found. FindInstance takes no lock.
+// tolerance ago and so may only be frozen. A member that has left or restarted is not found. FindInstance takes no
+// lock.
 func (c *Cluster) FindInstance(instance uint64, tolerance time.Duration) (Member, bool) {
 	o, ok := (*c.instances.Load())[instance]
 	return o.Member, ok && (o.Online || time.Since(o.Since) < tolerance)

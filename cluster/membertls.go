@@ -37,8 +37,8 @@ func (k *callKey) protocol(name string) string {
 	return hex.EncodeToString(h.Sum(nil)[:16])
 }
 
-// verifyPeer returns an error unless the peer's certificate has this key's public key. TLS has already verified that the
-// peer holds the matching private key.
+// verifyPeer returns an error unless the peer's certificate has this key's public key. TLS has already verified that
+// the peer holds the matching private key.
 func (k *callKey) verifyPeer(s *tls.ConnectionState) error {
 	theirs, ok := s.PeerCertificates[0].PublicKey.(ed25519.PublicKey)
 	if !ok || !theirs.Equal(k.cert.PrivateKey.(ed25519.PrivateKey).Public()) {
@@ -96,8 +96,8 @@ func (l *memberTLS) verifyPeer(name string, s *tls.ConnectionState) error {
 	return k.verifyPeer(s)
 }
 
-// clientConfig returns the client configuration for a connection to the named member. Use it for only one connection, because
-// it remembers the key that the server has chosen, and presents the same one.
+// clientConfig returns the client configuration for a connection to the named member. Use it for only one connection,
+// because it remembers the key that the server has chosen, and presents the same one.
 func (l *memberTLS) clientConfig(name string) *tls.Config {
 	var k *callKey
 	return &tls.Config{

@@ -6,9 +6,9 @@ import (
 	"time"
 )
 
-// An attempt to join has two steps, each with its own limits. The port check opens a connection and closes it again: it is
-// cheap, but takes its whole timeout at a host that is switched off. The join exchanges the state of all members: it is
-// expensive, so few run at once. Only an address that has passed the check competes for a join.
+// An attempt to join has two steps, each with its own limits. The port check opens a connection and closes it again: it
+// is cheap, but takes its whole timeout at a host that is switched off. The join exchanges the state of all members: it
+// is expensive, so few run at once. Only an address that has passed the check competes for a join.
 
 const (
 	checkTimeout   = 2 * time.Second // TCP sends two SYNs in this time

@@ -5,8 +5,8 @@ import (
 	"slices"
 )
 
-// checkBinders decides which certificates an outer tunnel endpoint requests and requires, and reports names that no gateway
-// could bind, or that any could.
+// checkBinders decides which certificates an outer tunnel endpoint requests and requires, and reports names that no
+// gateway could bind, or that any could.
 func (l *loader) checkBinders(g *endpointBuilder) {
 	a := g.Service.Accepts[0]
 	remedy := "write it with wss or ssl"

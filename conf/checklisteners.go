@@ -5,9 +5,9 @@ import (
 	"slices"
 )
 
-// CheckListeners finds listeners that need the same address, once their hosts are resolved: accepts that spell one address
-// in two ways, the cluster, kz:admin.listen and kz:probe.listen. anywhere has the conflicts that hold on every host, and here
-// those that depend on its names or interfaces. What does not resolve is left to [Config.CheckHost].
+// CheckListeners finds listeners that need the same address, once their hosts are resolved: accepts that spell one
+// address in two ways, the cluster, kz:admin.listen and kz:probe.listen. anywhere has the conflicts that hold on every
+// host, and here those that depend on its names or interfaces. What does not resolve is left to [Config.CheckHost].
 func (c *Config) CheckListeners(r Resolver) (anywhere, here Diagnostics) {
 	k := listenerCheck{r: Remembered(r), anywhere: report{file: c.File}, here: report{file: c.File}}
 	earlier := k.accepts(c)
@@ -68,8 +68,8 @@ func (k *listenerCheck) accepts(c *Config) (list []listener) {
 	return list
 }
 
-// compareAccepts reports what keeps two accepts from sharing their socket. [loader.clash] has done so for those that spell
-// it alike, and is stricter.
+// compareAccepts reports what keeps two accepts from sharing their socket. [loader.clash] has done so for those that
+// spell it alike, and is stricter.
 func (k *listenerCheck) compareAccepts(first listener, l listener) {
 	rule, why := "", ""
 	switch option, _, _ := first.s.AcceptOptions.TLS.Differs(l.s.AcceptOptions.TLS); {
@@ -141,7 +141,8 @@ func (l listener) label() string {
 	return "accept " + l.a.URI.String() + ` of service "` + shown(l.s.Name) + `"`
 }
 
-// CheckOperatorAddresses holds kz:admin.listen and kz:probe.listen against this host, as [Config.CheckHost] does the accepts.
+// CheckOperatorAddresses holds kz:admin.listen and kz:probe.listen against this host, as [Config.CheckHost] does the
+// accepts.
 func (c *Config) CheckOperatorAddresses(r Resolver) Diagnostics {
 	rep := report{file: c.File}
 	for _, b := range []Bind{c.Gateway.Operators.Listen, c.Gateway.Operators.Probe} {

@@ -5,8 +5,8 @@ import (
 	"strings"
 )
 
-// checkLoops finds connects that lead back to their own service, directly or through others. Each client would then open
-// connections until none are left.
+// checkLoops finds connects that lead back to their own service, directly or through others. Each client would then
+// open connections until none are left.
 func (l *loader) checkLoops() {
 	served := make(serviceIndex, len(l.cfg.Services))
 	for s, a := range l.cfg.Accepts {

@@ -251,8 +251,8 @@ func (s *sides) checkOuter(out *end) {
 	}
 }
 
-// hint suggests what was meant by a name that an end's partners lack: the same name at another endpoint of the other side, or
-// the most similar of that side's unmatched names.
+// hint suggests what was meant by a name that an end's partners lack: the same name at another endpoint of the other
+// side, or the most similar of that side's unmatched names.
 func hint(r *Reversed, own *end, partners, all []*end) string {
 	var best *Reversed
 	minDistance := len(r.Name)

@@ -86,7 +86,8 @@ func parseNetworkList(text string) ([]netip.Prefix, bool) {
 	return parseNetworks(text)
 }
 
-// withHostBits returns the first network of a list that has bits set beyond its prefix, which is often a mistyped length.
+// withHostBits returns the first network of a list that has bits set beyond its prefix, which is often a mistyped
+// length.
 func withHostBits(text string) (network netip.Prefix, found bool) {
 	items, _ := parseCSV(text)
 	for _, item := range items {
@@ -130,8 +131,8 @@ func parseFrequency(text string) (Frequency, bool) {
 // bandwidthForm is a number, its unit, and "per second" in some spelling.
 var bandwidthForm = regexp.MustCompile(`^([\d.]+)\s*([A-Za-z]*?)\s*(?i:(?:/|per\s)\s*(?:s|sec|second))?$`)
 
-// parseBandwidth reads the units of parseRate in any letter case, and 64k as parseSize does. It refuses Mb and mbps, which
-// are bits to some and bytes to others, but not Mbps.
+// parseBandwidth reads the units of parseRate in any letter case, and 64k as parseSize does. It refuses Mb and mbps,
+// which are bits to some and bytes to others, but not Mbps.
 func parseBandwidth(text string) (int64, bool) {
 	m := bandwidthForm.FindStringSubmatch(text)
 	if isUnlimited(text) || m == nil {

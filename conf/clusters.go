@@ -2,8 +2,8 @@ package conf
 
 import "slices"
 
-// clustersOf groups files by the cluster that they are meant for. Without tunnel endpoints there is one group. Outer and inner
-// gateways share a cluster only if they say so, and neither side needs one.
+// clustersOf groups files by the cluster that they are meant for. Without tunnel endpoints there is one group. Outer
+// and inner gateways share a cluster only if they say so, and neither side needs one.
 func clustersOf(rep *report, cfgs []*Config) (groups [][]*Config) {
 	if !slices.ContainsFunc(cfgs, func(c *Config) bool { return c.Meetings != nil }) {
 		return [][]*Config{cfgs}

@@ -17,8 +17,8 @@ type Content struct {
 // maxContentBytes bounds a body, which is kept in memory and queued for each client in one piece.
 const maxContentBytes = 1 << 20
 
-// readContent reads the file that the option c of the service n names. The file counts among [Config.Files], and is sent
-// byte for byte. It returns nil after an error.
+// readContent reads the file that the option c of the service n names. The file counts among [Config.Files], and is
+// sent byte for byte. It returns nil after an error.
 func (l *loader) readContent(n, c *node, name string) *Content {
 	path := l.path(name)
 	data, err := l.read(path)

@@ -1,7 +1,8 @@
 package conf
 
-// DrainModeVariable is the environment variable that sets kz:drain.mode for a file that does not. Release 1.3.0 rejects the
-// option but ignores the variable, so members of both releases can share a file, as they do in a rollout of the Helm chart.
+// DrainModeVariable is the environment variable that sets kz:drain.mode for a file that does not. Release 1.3.0 rejects
+// the option but ignores the variable, so members of both releases can share a file, as they do in a rollout of the
+// Helm chart.
 const DrainModeVariable = "KZFAST_DRAIN_MODE"
 
 // DrainLingerVariable is the environment variable that sets kz:drain.linger for a file that does not.

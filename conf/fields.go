@@ -6,7 +6,8 @@ import (
 	"strings"
 )
 
-// fields join a struct with the rows of a block. A field of the struct, or of a struct inside it, names its row in a tag:
+// fields join a struct with the rows of a block. A field of the struct, or of a struct inside it, names its row in a
+// tag:
 //
 //	conf:"NAME"          has the value of the option, or the row's default
 //	conf:"NAME,except"   the same, with the row's second default

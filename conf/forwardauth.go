@@ -90,8 +90,8 @@ func (l *loader) resolveForwardAuth(n *node, s *Service) {
 	}
 }
 
-// checkForwardAuthHeaders keeps clients from sending the listed headers through a service that is exempt from the check,
-// and may have the same backend as others. Credentials pass, since a backend verifies those itself.
+// checkForwardAuthHeaders keeps clients from sending the listed headers through a service that is exempt from the
+// check, and may have the same backend as others. Credentials pass, since a backend verifies those itself.
 func (l *loader) checkForwardAuthHeaders(n *node, s *Service, o *HeaderOptions) {
 	f := &s.ForwardAuth
 	for _, name := range f.Headers {
@@ -108,8 +108,8 @@ func (l *loader) checkForwardAuthHeaders(n *node, s *Service, o *HeaderOptions) 
 // Authenticates reports whether the clients of s log in, at a realm or at an authentication server.
 func (s *Service) Authenticates() bool { return s.Protected || s.ForwardAuth.IsOn() }
 
-// AsService returns an http.proxy without accepts whose backend is the authentication server, less the query of its URL.
-// It has the default options, and none of those that a service has for its own backends.
+// AsService returns an http.proxy without accepts whose backend is the authentication server, less the query of its
+// URL. It has the default options, and none of those that a service has for its own backends.
 func (f *ForwardAuth) AsService() *Service {
 	server := f.Server
 	server.Query = ""

@@ -12,7 +12,8 @@ var (
 	// Behind a tunnel or a pipe, the service in front has described the client already.
 	firstHop = condition{"unless clients arrive by a tunnel or a pipe", func(_ *node, s *Service) bool { return s.isFirstHop() }}
 
-	// A backend with TLS expects the name in its certificate, and a service behind a tunnel or a pipe that of its accept.
+	// A backend with TLS expects the name in its certificate, and a service behind a tunnel or a pipe that of its
+	// accept.
 	plainBackends = condition{"if the client's request is forwarded without TLS, a tunnel or a pipe", func(_ *node, s *Service) bool {
 		return (s.HTTPProxy != nil || s.ConnectOptions.ClientRequest) && s.isOnlyHop() && !slices.ContainsFunc(s.Connects, URI.Secure)
 	}}

@@ -10,7 +10,8 @@ import (
 	"github.com/kzfast/kzfast/internal/util/secrets"
 )
 
-// parseProxy parses http://[user:password@]host[:port], or returns nil. The password may hold any character, even unescaped.
+// parseProxy parses http://[user:password@]host[:port], or returns nil. The password may hold any character, even
+// unescaped.
 func parseProxy(text string) *url.URL {
 	scheme, rest, _ := strings.Cut(text, "://")
 	at := strings.LastIndexByte(rest, '@')

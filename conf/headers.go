@@ -176,7 +176,8 @@ var punctuation = regexp.MustCompile(`[^a-z0-9]`)
 // foldHeader returns the one spelling of all header names that an option applies to.
 func foldHeader(name string) string { return punctuation.ReplaceAllString(strings.ToLower(name), "-") }
 
-// checkHandshakeHeaders finds back ends of a proxy that cannot get the request headers, or might not be the only ones to.
+// checkHandshakeHeaders finds back ends of a proxy that cannot get the request headers, or might not be the only ones
+// to.
 func (l *loader) checkHandshakeHeaders(n *node, s *Service, p settings) {
 	other := slices.IndexFunc(s.Connects, func(u URI) bool { return !u.plainWebSocket() })
 	for _, tag := range []string{userHeader, rolesHeader, requestSet, requestRemove} {

@@ -17,8 +17,8 @@ import (
 //
 //	rehearsal, or running gateway ── Config.Snapshot ──▶ Files ── Options.Inherit ──▶ new process
 
-// inputsKey is the key in [Files] of the encoded [inputs]. Releases that do not know it pass it from the rehearsal to the
-// new process, as they do any file.
+// inputsKey is the key in [Files] of the encoded [inputs]. Releases that do not know it pass it from the rehearsal to
+// the new process, as they do any file.
 const inputsKey = "inputs"
 
 // inputs are what a gateway is built from, besides its [Files]. Only the program that has encoded them decodes them.
@@ -77,8 +77,8 @@ func (r *recorder) LookupHost(host string) ([]netip.Addr, error) {
 	return addrs, err
 }
 
-// A partnerRecorder is a recorder for the names of other members. That one has no address is an answer too, on which this
-// member's own address may depend.
+// A partnerRecorder is a recorder for the names of other members. That one has no address is an answer too, on which
+// this member's own address may depend.
 type partnerRecorder struct{ *recorder }
 
 // LookupHost implements [Resolver].
@@ -146,7 +146,8 @@ func (c *Config) Resolver() Resolver {
 // clients are waiting.
 func (c *Config) Inherited() bool { return c.host != nil && c.host.inherited }
 
-// InheritedStores returns the contents of the certificate, key and password files by path, or nil unless c is inherited.
+// InheritedStores returns the contents of the certificate, key and password files by path, or nil unless c is
+// inherited.
 func (c *Config) InheritedStores() Files {
 	if !c.Inherited() {
 		return nil
@@ -154,8 +155,8 @@ func (c *Config) InheritedStores() Files {
 	return c.host.Stores
 }
 
-// Snapshot returns the Files of c, with all else that a process needs to build the same gateway without asking the host.
-// stores are the contents of the certificate files that are in use, which may have changed since c was loaded.
+// Snapshot returns the Files of c, with all else that a process needs to build the same gateway without asking the
+// host. stores are the contents of the certificate files that are in use, which may have changed since c was loaded.
 func (c *Config) Snapshot(stores Files) Files {
 	c.host.mu.Lock()
 	defer c.host.mu.Unlock()
@@ -172,8 +173,8 @@ func (c *Config) Snapshot(stores Files) Files {
 // IsSnapshot reports whether f comes from [Config.Snapshot]. Programs up to release 1.6.0 make none.
 func (f Files) IsSnapshot() bool { return f[inputsKey] != nil }
 
-// Inherit has the next [Load] with o repeat the one that files come from. If they are a snapshot, it returns the path for
-// that load, and restores the names that the other process had resolved. Otherwise it returns "".
+// Inherit has the next [Load] with o repeat the one that files come from. If they are a snapshot, it returns the path
+// for that load, and restores the names that the other process had resolved. Otherwise it returns "".
 func (o *Options) Inherit(files Files) (path string) {
 	o.Files = maps.Clone(files)
 	delete(o.Files, inputsKey)

@@ -16,7 +16,8 @@ func (l *loader) misspelled(b *block, tag string) (meant string) {
 	return meant
 }
 
-// resembles reports whether typed is name with a slip of the pen, other separators, abbreviated words, or a word left out.
+// resembles reports whether typed is name with a slip of the pen, other separators, abbreviated words, or a word left
+// out.
 func resembles(typed, name string) bool {
 	got, want := wordsOf(typed), wordsOf(name)
 	if isSlip(strings.Join(got, ""), strings.Join(want, "")) {

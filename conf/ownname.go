@@ -8,8 +8,9 @@ import (
 	"strings"
 )
 
-// A member's own name is the host name in the first accept of its cluster. On the member's host it may resolve to several
-// addresses, or to a loopback address that is of no use to others. This file decides where such a member listens.
+// A member's own name is the host name in the first accept of its cluster. On the member's host it may resolve to
+// several addresses, or to a loopback address that is of no use to others. This file decides where such a member
+// listens.
 
 // debianSelf is the address that Debian and Ubuntu give to a host's own name in /etc/hosts.
 var debianSelf = netip.MustParseAddr("127.0.1.1")
@@ -116,8 +117,8 @@ func (c *Cluster) partners(r Resolver) (list [][]netip.Addr) {
 	return list
 }
 
-// CheckLoopback returns the cause and the remedy if the member advertises a name that resolves to loopback, although its
-// partners are on other hosts. Otherwise both are "".
+// CheckLoopback returns the cause and the remedy if the member advertises a name that resolves to loopback, although
+// its partners are on other hosts. Otherwise both are "".
 func (c *Cluster) CheckLoopback(r Resolver) (cause, remedy string) {
 	var addr netip.Addr
 	name, remedy := c.ownName(), "give the name this host's network address in /etc/hosts"
@@ -161,7 +162,8 @@ func (c *Config) HostNotes(r Resolver) []string {
 		c.Cluster.Pos, name, addrList(named[1:]), reachableElement)}
 }
 
-// bindable returns the addresses that this host can open. If there is none, it returns the first, whose error tells why.
+// bindable returns the addresses that this host can open. If there is none, it returns the first, whose error tells
+// why.
 func (h *host) bindable(addrs []netip.Addr) []netip.Addr {
 	if local := keep(addrs, func(a netip.Addr) bool { return !a.IsLinkLocalUnicast() && (h.local(a) || h.r.OpensMissing(a)) }); len(local) > 0 {
 		return local

@@ -2,7 +2,8 @@ package conf
 
 import "slices"
 
-// CanRelay reports whether another member could connect to a backend of s for this one: that takes exactly one TCP connection.
+// CanRelay reports whether another member could connect to a backend of s for this one: that takes exactly one TCP
+// connection.
 func (s *Service) CanRelay(connect URI) bool {
 	return s.Carrier(connect).URI.Scheme == "tcp" && !connect.Emulated
 }

@@ -2,8 +2,8 @@ package conf
 
 import "reflect"
 
-// A ReloadClass says when a change of an option needs a new process. The zero value is for an option that a reload always
-// applies in place. An option can be in several classes.
+// A ReloadClass says when a change of an option needs a new process. The zero value is for an option that a reload
+// always applies in place. An option can be in several classes.
 type ReloadClass uint8
 
 // The classes, by what outlasts a reload and was built from the option.
@@ -32,7 +32,8 @@ func (c ReloadClass) Includes(tag reflect.StructTag) bool {
 	return reloadClasses[name]&c != 0
 }
 
-// Changed returns the name of the first option of a class in which two versions of a struct of this package differ, or "".
+// Changed returns the name of the first option of a class in which two versions of a struct of this package differ, or
+// "".
 func Changed[T any](class ReloadClass, old, next *T) string {
 	return changed(class, reflect.ValueOf(old).Elem(), reflect.ValueOf(next).Elem())
 }

@@ -31,7 +31,8 @@ func hasOneSide(tag string) bool {
 	return strings.HasPrefix(tag, "kz:") && connectBlock.row(tag) == nil
 }
 
-// relocate moves the options that may move, and that only the other block knows, from one child of a service to the other.
+// relocate moves the options that may move, and that only the other block knows, from one child of a service to the
+// other.
 func (n *node) relocate(mayMove func(tag string) bool, from string, fromBlock *block, to string, toBlock *block) {
 	source := n.one(from)
 	if source == nil {

@@ -100,8 +100,8 @@ func cutStatuses(text string) (statuses []int, rest string) {
 	}
 }
 
-// ResponseHeaders returns the changes that s makes in the responses of its backends or its files, and those that apply to
-// the gateway's errors as well. The latter are the headers that service-defaults names, as s overrides them.
+// ResponseHeaders returns the changes that s makes in the responses of its backends or its files, and those that apply
+// to the gateway's errors as well. The latter are the headers that service-defaults names, as s overrides them.
 func (c *Config) ResponseHeaders(s *Service) (regular, always HeaderChanges) {
 	own, defaults := s.Responses.Headers, c.Responses.Headers
 	switch {

@@ -55,8 +55,8 @@ func (r *Reversed) Label() string {
 	return r.Written
 }
 
-// ReverseName returns the canonical form of a name: lower-case host, explicit port, no query, no trailing slash, and http for
-// every scheme that runs over HTTP. Text that is not a URI is returned unchanged.
+// ReverseName returns the canonical form of a name: lower-case host, explicit port, no query, no trailing slash, and
+// http for every scheme that runs over HTTP. Text that is not a URI is returned unchanged.
 func ReverseName(written string) string {
 	u, err := ParseURI(written)
 	if err != nil {

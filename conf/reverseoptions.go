@@ -60,8 +60,8 @@ func (l *loader) checkReverseAlone(n *node, s settings) {
 	}
 }
 
-// checkUnusedReverse warns about tunnel options in the block of a service that is not reversed, and records which blocks of
-// service-defaults are in use.
+// checkUnusedReverse warns about tunnel options in the block of a service that is not reversed, and records which
+// blocks of service-defaults are in use.
 func (l *loader) checkUnusedReverse(n *node, s settings, t Transports, all []URI, reversed bool) {
 	if reversed {
 		l.reversing[s.block] = true
@@ -107,8 +107,8 @@ func (l *loader) checkUnusedReverseDefaults() {
 	}
 }
 
-// endpointTLS returns an endpoint's TLS options, and one of the elements that set them, if any. A service's own ssl options
-// apply to the endpoint if it has no other TLS layer.
+// endpointTLS returns an endpoint's TLS options, and one of the elements that set them, if any. A service's own ssl
+// options apply to the endpoint if it has no other TLS layer.
 func (l *loader) endpointTLS(n *node, s settings, c Carrier) (o TLSOptions, from *node) {
 	tagOf := func(tag string) string {
 		if plain := strings.TrimPrefix(tag, "socks."); !s.has(tag) && s.own(n, plain) && !c.TLS {

@@ -15,8 +15,9 @@ const (
 	kzSchemaFile      = "kzfast-kz.xsd"
 )
 
-// Schema returns an XML Schema 1.0 of the configuration for editors, by file name. It checks the names of elements, their
-// parents, keywords and whole numbers. Order and counts are left to [Load], since an included file may supply any element.
+// Schema returns an XML Schema 1.0 of the configuration for editors, by file name. It checks the names of elements,
+// their parents, keywords and whole numbers. Order and counts are left to [Load], since an included file may supply any
+// element.
 func Schema() map[string]string {
 	w := schemaWriter{written: make(map[string]bool)}
 	root := holder("gateway-config", configBlock, "The configuration of a kzfast gateway")
@@ -98,8 +99,8 @@ func (w *schemaWriter) complexType(x schemaElement) string {
 	return name
 }
 
-// A schemaElement has the rows of one name below one parent. XSD 1.0 cannot choose a type by a sibling, so the properties
-// of all service types are merged, and so are the options of all login modules.
+// A schemaElement has the rows of one name below one parent. XSD 1.0 cannot choose a type by a sibling, so the
+// properties of all service types are merged, and so are the options of all login modules.
 type schemaElement []*Entry
 
 func (x schemaElement) children() (all []schemaElement) {

@@ -10,13 +10,14 @@ type SecretFile struct {
 	Path string // absolute
 	What string // for messages, such as "a private key"
 
-	// IsCertificate marks a file of certificates, which is secret only while it also has a private key. Password opens it.
+	// IsCertificate marks a file of certificates, which is secret only while it also has a private key. Password opens
+	// it.
 	IsCertificate bool
 	Password      string
 }
 
-// SecretFiles lists the configuration's own files, and those with its keys and passwords. The keys in [ACME.Storage] are
-// not listed, because they come and go.
+// SecretFiles lists the configuration's own files, and those with its keys and passwords. The keys in [ACME.Storage]
+// are not listed, because they come and go.
 func (c *Config) SecretFiles() []SecretFile {
 	files := slices.Clone(c.secretFiles)
 	add := func(path, what string) { files = append(files, SecretFile{Path: path, What: what}) }

@@ -29,8 +29,8 @@ func (l *loader) otherBlocks() (all []writtenBlock) {
 	return all
 }
 
-// DefaultSettings returns the options that the file does not set, with the values that are in effect. It omits those that
-// have no default, or no effect on their service. They are not part of [Config.Settings], which members compare.
+// DefaultSettings returns the options that the file does not set, with the values that are in effect. It omits those
+// that have no default, or no effect on their service. They are not part of [Config.Settings], which members compare.
 func (c *Config) DefaultSettings() []Setting {
 	d := defaultsList{written: make(map[string]bool)}
 	for _, s := range c.Settings {
@@ -71,7 +71,8 @@ func (d *defaultsList) addService(s *Service, t *serviceType) {
 	}
 }
 
-// add lists the defaults of one block. s is nil outside services. model is the struct that the block has filled, if known.
+// add lists the defaults of one block. s is nil outside services. model is the struct that the block has filled, if
+// known.
 func (d *defaultsList) add(path string, b *block, s *Service, model reflect.Value) {
 	isSet := make(map[string]bool)
 	for _, e := range b.rows {
@@ -92,8 +93,8 @@ func (d *defaultsList) add(path string, b *block, s *Service, model reflect.Valu
 	}
 }
 
-// defaultIn returns the text for the final value of a row's field, which a version, another option or a variable may have
-// decided.
+// defaultIn returns the text for the final value of a row's field, which a version, another option or a variable may
+// have decided.
 func (e *Entry) defaultIn(field reflect.Value) string {
 	original, _ := e.parse(e.Default)
 	if reflect.DeepEqual(original, field.Interface()) || e.Default == "" && field.IsZero() {

@@ -41,7 +41,8 @@ var (
 	fraction  = regexp.MustCompile(`^(\d+)[.,](\d*?)0*(\D|$)`)
 )
 
-// interpretations returns the valid values that may be meant by a number in a local notation, such as 1,5 min or 10.000.
+// interpretations returns the valid values that may be meant by a number in a local notation, such as 1,5 min or
+// 10.000.
 func (e *Entry) interpretations(text string) (candidates []string) {
 	if grouped.MatchString(text) {
 		plain := text

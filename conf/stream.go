@@ -13,7 +13,8 @@ const textKey = "-"
 // Text returns the configuration if it came from a stream or from [Options.Text], and nil if it came from a file.
 func (f Files) Text() []byte { return f[textKey] }
 
-// IsStream reports whether path names an open descriptor, such as standard input or a shell's <(command). It can be read only once.
+// IsStream reports whether path names an open descriptor, such as standard input or a shell's <(command). It can be
+// read only once.
 func IsStream(path string) bool {
 	return isStdin(path) || strings.HasPrefix(path, "/dev/fd/") || strings.HasPrefix(path, "/proc/self/fd/")
 }

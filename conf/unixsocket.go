@@ -27,7 +27,8 @@ var (
 // mentionsUnix spares most addresses the regular expressions for sockets.
 func mentionsUnix(address string) bool { return strings.Contains(strings.ToLower(address), "unix") }
 
-// SocketURI puts a scheme before a socket that has none, such as unix:/run/app.sock. It returns any other address as it is.
+// SocketURI puts a scheme before a socket that has none, such as unix:/run/app.sock. It returns any other address as it
+// is.
 func SocketURI(scheme, address string) string {
 	address = strings.TrimSpace(address)
 	if !mentionsUnix(address) {

@@ -12,8 +12,8 @@ func (l *loader) useVariable(name, value string) {
 	l.cfg.variables[name] = value
 }
 
-// noteIgnoredVariables points out those of [Options].FilelessVariables that the file does not read. It omits their values,
-// which may hold secrets.
+// noteIgnoredVariables points out those of [Options].FilelessVariables that the file does not read. It omits their
+// values, which may hold secrets.
 func (l *loader) noteIgnoredVariables() {
 	for _, name := range l.o.FilelessVariables {
 		if !l.params.imported[name] {

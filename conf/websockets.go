@@ -10,8 +10,8 @@ import (
 // webSocketsSuffix follows the name of an http.proxy in the name of the service for its WebSockets.
 const webSocketsSuffix = "-websockets"
 
-// webSocketsOf returns the proxy that takes the WebSockets of an http.proxy with kz:handover or kz:client.grace, and nil
-// for any other service. An http.proxy relays bytes, whereas both must know where messages begin.
+// webSocketsOf returns the proxy that takes the WebSockets of an http.proxy with kz:handover or kz:client.grace, and
+// nil for any other service. An http.proxy relays bytes, whereas both must know where messages begin.
 func (l *loader) webSocketsOf(n *node, httpProxy *Service) *Service {
 	handsOver := handoverHTTPProxies.includes(httpProxy)
 	if httpProxy.HTTPProxy == nil || !handsOver && httpProxy.HTTPProxy.Resume.Grace == 0 {
@@ -54,7 +54,8 @@ func (l *loader) webSocketsOf(n *node, httpProxy *Service) *Service {
 	return &s
 }
 
-// SeparatesWebSockets reports whether the WebSockets that are handed over have backend limits and header rules of their own.
+// SeparatesWebSockets reports whether the WebSockets that are handed over have backend limits and header rules of their
+// own.
 func (p *HTTPProxyProperties) SeparatesWebSockets() bool {
 	return p.Handover != mode.NoHandover && !p.SharedWebSockets
 }

@@ -73,7 +73,8 @@ func (l *loader) checkWildcards(n *node, s *Service) {
 	}
 }
 
-// checkWildcardLocation checks the location of a redirect whose host has an asterisk, which stands for that of the accept.
+// checkWildcardLocation checks the location of a redirect whose host has an asterisk, which stands for that of the
+// accept.
 func (l *loader) checkWildcardLocation(n *node, s *Service, at Pos) {
 	location := s.Redirect.Location
 	isExact := func(a *Accept) bool { return !a.URI.IsWildcard() }

@@ -4,8 +4,8 @@ package engine
 
 import "net/netip"
 
-// arrivals caches the peer addresses that accept has returned for a loop's latest conns. A client's address is mostly needed
-// for its first request, so this saves the getpeername without making idle conns larger.
+// arrivals caches the peer addresses that accept has returned for a loop's latest conns. A client's address is mostly
+// needed for its first request, so this saves the getpeername without making idle conns larger.
 type arrivals [4 * acceptBatch]arrival
 
 type arrival struct {
@@ -27,8 +27,8 @@ func (a *arrivals) forget(c *Conn) {
 	}
 }
 
-// hasSentNothing reports whether c is known to be a TCP conn that has never been written to. Only the sweep of tracked conns
-// clears flagAdvanced, and tracking removes a conn from the arrivals.
+// hasSentNothing reports whether c is known to be a TCP conn that has never been written to. Only the sweep of tracked
+// conns clears flagAdvanced, and tracking removes a conn from the arrivals.
 func (c *Conn) hasSentNothing(l *Loop) bool {
 	_, isNew := l.arrivals.peer(c)
 	return isNew && c.flags&flagAdvanced == 0

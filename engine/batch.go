@@ -2,8 +2,9 @@
 
 package engine
 
-// A busy loop sends in batches: the output of all sockets of one poll leaves together at its end. The peers are then woken
-// less often, the kernel's send path stays in the cache, and a large batch takes one system call where there is a [ring].
+// A busy loop sends in batches: the output of all sockets of one poll leaves together at its end. The peers are then
+// woken less often, the kernel's send path stays in the cache, and a large batch takes one system call where there is a
+// [ring].
 //
 // gnet's poller reports neither the size nor the end of a poll. The loop learns both from its own wake-up, which the
 // kernel queues behind the sockets that are ready: the events that precede this marker are the rest of the poll.

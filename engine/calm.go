@@ -6,17 +6,19 @@ import "time"
 
 // A loop waits for events in one of two ways.
 //
-// While the engine is calm, a loop on Linux parks in Go's netpoller. A goroutine that blocks in epoll_wait instead keeps
-// its processor until the runtime's monitor thread takes it away, which doubles the cost of an occasional message.
+// While the engine is calm, a loop on Linux parks in Go's netpoller. A goroutine that blocks in epoll_wait instead
+// keeps its processor until the runtime's monitor thread takes it away, which doubles the cost of an occasional
+// message.
 //
 // While the engine is busy, all loops run gnet's Polling. The scheduler asks the netpoller only when it has nothing
 // else to run, so a parked loop would wait behind other loops.
 //
-// In a storm of TLS handshakes, loops park however busy they are, and the handshakes give way to them. A loop that blocks in
-// epoll_wait would lose its processor to a handshake, and its thread would then have to wait for the kernel's scheduler too.
+// In a storm of TLS handshakes, loops park however busy they are, and the handshakes give way to them. A loop that
+// blocks in epoll_wait would lose its processor to a handshake, and its thread would then have to wait for the kernel's
+// scheduler too.
 
-// busySpell is how long the engine stays busy. Only a parked loop knows how much it sleeps, so the loops park again afterwards,
-// and measure anew.
+// busySpell is how long the engine stays busy. Only a parked loop knows how much it sleeps, so the loops park again
+// afterwards, and measure anew.
 const busySpell = 100 * time.Millisecond
 
 // setBusy starts or extends a busy spell. Safe for any goroutine.

@@ -33,9 +33,9 @@ const (
 //
 //	netpoller ─▶ gate ─▶ the loop's poller ─▶ sockets
 //
-// The gate is an epoll instance with that one entry. It is shut while the loop is busy, or each event would also wake the
-// thread that waits in the netpoller. Removing the poller from the netpoller would do the same, but to add it again the kernel
-// visits every socket.
+// The gate is an epoll instance with that one entry. It is shut while the loop is busy, or each event would also wake
+// the thread that waits in the netpoller. Removing the poller from the netpoller would do the same, but to add it again
+// the kernel visits every socket.
 type parking struct {
 	// Set by New, never written again.
 	gate   *os.File
@@ -113,8 +113,8 @@ func (l *Loop) runCalm(any) (stopped error) {
 	return stopped
 }
 
-// serveReady handles the events that are ready, and reports whether the calm is over. An event that arrives after the poll
-// makes the gate readable again, so only a full poll has to be followed by another.
+// serveReady handles the events that are ready, and reports whether the calm is over. An event that arrives after the
+// poll makes the gate readable again, so only a full poll has to be followed by another.
 func (l *Loop) serveReady(idleSince *time.Duration) (done bool, err error) {
 	p := &l.parking
 	woken := l.engine.uptime()

@@ -41,8 +41,8 @@ type (
 	ExtendedCarrier interface{ IsExtended() bool }
 )
 
-// A Carried is a conn without a socket as its [Carrier] sees it. Its methods run on the conn's loop, and do nothing after
-// Release.
+// A Carried is a conn without a socket as its [Carrier] sees it. Its methods run on the conn's loop, and do nothing
+// after Release.
 type Carried struct {
 	loop   *Loop
 	c      *Conn // nil after a reload, until the conn is restored
@@ -239,7 +239,8 @@ func (x *Carried) Unread() int {
 // Finished reports whether the handler has been told of the peer's end.
 func (x *Carried) Finished() bool { return x.c.flags&flagEOF != 0 }
 
-// HoldsEnd reports whether all that the peer will send has arrived, and the handler has yet to read some of it or its EOF.
+// HoldsEnd reports whether all that the peer will send has arrived, and the handler has yet to read some of it or its
+// EOF.
 func (x *Carried) HoldsEnd() bool { return x.ended && x.c != nil && (x.unread != nil || !x.Finished()) }
 
 // ReceiveEnd gives the conn EOF, after the bytes that are held.

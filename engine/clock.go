@@ -22,12 +22,12 @@ type moment struct {
 // Now returns the time, at most one tick (100 ms) old. It reads the wall clock only once a tick.
 func (l *Loop) Now() time.Time { return l.engine.moment().time }
 
-// RunTime is [Loop.Now] by the clock of timeouts, which stands still while the process is paused. The result may be compared
-// only with another of the same engine.
+// RunTime is [Loop.Now] by the clock of timeouts, which stands still while the process is paused. The result may be
+// compared only with another of the same engine.
 func (l *Loop) RunTime() time.Time { return l.engine.moment().runTime }
 
-// Tick returns a number that changes whenever [Loop.Now] and [Loop.RunTime] do, so what was derived from them holds while it
-// stays the same. The event that wakes a calm loop counts as having happened at that wake-up. Loop only.
+// Tick returns a number that changes whenever [Loop.Now] and [Loop.RunTime] do, so what was derived from them holds
+// while it stays the same. The event that wakes a calm loop counts as having happened at that wake-up. Loop only.
 func (l *Loop) Tick() uint32 {
 	uptime := l.wokenAt
 	if uptime == 0 {
@@ -36,8 +36,8 @@ func (l *Loop) Tick() uint32 {
 	return uint32((uptime + time.Duration(l.engine.ahead.Load())) / tick)
 }
 
-// OnPause has l call fn with the length of the pauses since the last call, before any timer that a pause has postponed would
-// have fired. Loop only.
+// OnPause has l call fn with the length of the pauses since the last call, before any timer that a pause has postponed
+// would have fired. Loop only.
 func (l *Loop) OnPause(fn func(time.Duration)) { l.onPause = fn }
 
 // reportPause passes on what is new among the paused ticks.

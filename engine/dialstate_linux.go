@@ -8,8 +8,8 @@ import (
 	"github.com/kzfast/kzfast/internal/pacing"
 )
 
-// sysDialState returns what the kernel knows about a new connection, and whether it has bytes that are unacknowledged. It
-// reports false under gVisor, which leaves the counters at zero.
+// sysDialState returns what the kernel knows about a new connection, and whether it has bytes that are unacknowledged.
+// It reports false under gVisor, which leaves the counters at zero.
 func sysDialState(fd int) (s pacing.State, isSending, ok bool) {
 	var info unix.TCPInfo
 	if !sysTCPInfo(fd, &info) || info.Segs_out == 0 {

@@ -14,8 +14,8 @@ import (
 	"github.com/kzfast/kzfast/internal/util/unixsock"
 )
 
-// A Repeater is the handler of a dialed conn whose first bytes may be sent again on another conn. If the server's listen
-// queue drops them, the conn ends with a [pacing.DroppedError], even though it was connected.
+// A Repeater is the handler of a dialed conn whose first bytes may be sent again on another conn. If the server's
+// listen queue drops them, the conn ends with a [pacing.DroppedError], even though it was connected.
 type Repeater interface {
 	// CanRepeat reports whether that is so at present.
 	CanRepeat() bool
@@ -27,8 +27,8 @@ type AckObserver interface{ Acknowledged() }
 // firstResend is the time after which every TCP repeats a SYN (RFC 6298 §2.1).
 const firstResend = time.Second
 
-// A dialWatch follows a dial until the server has taken it. It reports one that is slow, ends one that takes too long, and
-// tells the pacer of the server what the kernel knows.
+// A dialWatch follows a dial until the server has taken it. It reports one that is slow, ends one that takes too long,
+// and tells the pacer of the server what the kernel knows.
 type dialWatch struct {
 	loop    *Loop
 	conn    *Conn
@@ -75,8 +75,8 @@ func (l *Loop) watchDial(c *Conn, addr netip.AddrPort, o *DialOptions, err error
 	}
 }
 
-// checkAnswered brings the first check of c forward, because the server has responded. The socket and the watch are still
-// in the processor's cache then, and the garbage collector never has to mark the watch.
+// checkAnswered brings the first check of c forward, because the server has responded. The socket and the watch are
+// still in the processor's cache then, and the garbage collector never has to mark the watch.
 func (l *Loop) checkAnswered(c *Conn) {
 	d := l.dials[c]
 	if d == nil || d.firstCheck == nil {

@@ -7,11 +7,12 @@ import (
 	"io"
 )
 
-// A closing conn reads and discards its peer's input, because many clients read their response only once they have sent the
-// whole request, and unread input would turn our FIN into a reset. Discarding is paced, so that a peer which never stops
-// costs little: a conn that has used its quota is paused until the next tick.
+// A closing conn reads and discards its peer's input, because many clients read their response only once they have sent
+// the whole request, and unread input would turn our FIN into a reset. Discarding is paced, so that a peer which never
+// stops costs little: a conn that has used its quota is paused until the next tick.
 const (
-	// connDiscardQuota, in bytes per tick, is 10 MiB/s. It lets an upload of 300 MiB finish within the default LingerTime.
+	// connDiscardQuota, in bytes per tick, is 10 MiB/s. It lets an upload of 300 MiB finish within the default
+	// LingerTime.
 	connDiscardQuota = 1 << 20
 	// loopDiscardQuota is for all conns of a loop together. Beyond it, each gets one read per tick.
 	loopDiscardQuota = 4 << 20
@@ -27,8 +28,8 @@ type discardPacer struct {
 
 // A Discarder is a [Handler] whose peer has no reason to send much to a closing conn.
 type Discarder interface {
-	// Discarded is lent bytes that were discarded. If it reports false, the conn is reset. Over TLS, a [Lingerer] gets only
-	// application data, or nil for input that cannot be decrypted. Any other handler gets the ciphertext.
+	// Discarded is lent bytes that were discarded. If it reports false, the conn is reset. Over TLS, a [Lingerer] gets
+	// only application data, or nil for input that cannot be decrypted. Any other handler gets the ciphertext.
 	Discarded(p []byte) (goOn bool)
 }
 

@@ -8,13 +8,15 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Go's scheduler has no priorities, and asks the netpoller only when it has nothing else to run. So a TLS handshake checks the
-// parked loops itself, between its expensive steps, and yields to those that have events.
+// Go's scheduler has no priorities, and asks the netpoller only when it has nothing else to run. So a TLS handshake
+// checks the parked loops itself, between its expensive steps, and yields to those that have events.
 
-// loopsPerCheck bounds the cost of one check. Checks rotate through the loops, and in a storm every processor makes them.
+// loopsPerCheck bounds the cost of one check. Checks rotate through the loops, and in a storm every processor makes
+// them.
 const loopsPerCheck = 8
 
-// giveWay lets parked loops with pending events run before the caller, and reports whether there were any. Safe for any goroutine.
+// giveWay lets parked loops with pending events run before the caller, and reports whether there were any. Safe for any
+// goroutine.
 func (e *Engine) giveWay() bool {
 	var (
 		loops [loopsPerCheck]*parking

@@ -137,7 +137,8 @@ func (s *handshake) run() {
 	s.end(Shaken{Peer: m.meet.remote, Err: err, Version: state.Version, Resumed: state.DidResume}, r)
 }
 
-// letLoopsRun is called whenever the handshake gets a slot. The scheduler would keep the loops waiting behind many handshakes.
+// letLoopsRun is called whenever the handshake gets a slot. The scheduler would keep the loops waiting behind many
+// handshakes.
 func (s *handshake) letLoopsRun() {
 	if !s.loop.engine.giveWay() {
 		runtime.Gosched() // for those that are not parked

@@ -39,8 +39,8 @@ func (e *Engine) startIdleBudget() {
 	e.idle.budget = transport.NewIdleBudget(len(e.loop), func(loop int, task func()) bool { return e.loop[loop].Post(task) }, e.idleLimit)
 }
 
-// IdleBudget returns the budget of the outgoing conns that are kept for reuse. They do not make the engine [Engine.Full],
-// and it evicts them as other conns need their room. It may also be called on a loop.
+// IdleBudget returns the budget of the outgoing conns that are kept for reuse. They do not make the engine
+// [Engine.Full], and it evicts them as other conns need their room. It may also be called on a loop.
 func (e *Engine) IdleBudget() *transport.IdleBudget { return e.idle.budget }
 
 // idleLimit returns how many conns may be idle while n are.

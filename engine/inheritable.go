@@ -11,8 +11,8 @@ import (
 // Inheritable are conns whose sockets stay open over execve, by loop.
 type Inheritable [][]*Conn
 
-// MakeInheritable clears close-on-exec for the present conns while the loops serve on, which spares the pause of an upgrade
-// a system call for each. No other program may be started until undo has returned.
+// MakeInheritable clears close-on-exec for the present conns while the loops serve on, which spares the pause of an
+// upgrade a system call for each. No other program may be started until undo has returned.
 func (e *Engine) MakeInheritable() (conns Inheritable, undo func()) {
 	conns = make(Inheritable, len(e.loop))
 	e.walkSockets(func(l *Loop, c *Conn) {

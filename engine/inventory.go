@@ -7,8 +7,8 @@ import (
 	"runtime"
 )
 
-// ArmedTimers is for tests that look for leaks. It returns the name of the callback of each [Timer] that waits on a loop of e.
-// It blocks until the loops have answered, so no loop may call it.
+// ArmedTimers is for tests that look for leaks. It returns the name of the callback of each [Timer] that waits on a
+// loop of e. It blocks until the loops have answered, so no loop may call it.
 func ArmedTimers(e *Engine) (callbacks []string) {
 	for _, l := range e.loop {
 		done := make(chan struct{})

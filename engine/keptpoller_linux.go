@@ -63,7 +63,8 @@ func (l *Loop) ContinuePoller(p *KeptPoller, conns iter.Seq[*Kept]) error {
 	return nil
 }
 
-// replacePoller makes epoll the poller of l, with everything that l watches already. After an error nothing has changed for l.
+// replacePoller makes epoll the poller of l, with everything that l watches already. After an error nothing has changed
+// for l.
 func (l *Loop) replacePoller(epoll int) error {
 	own := l.epollFD()
 	if own < 0 {
@@ -95,8 +96,8 @@ func (l *Loop) replacePoller(epoll int) error {
 // pollBatch is the number of sockets that one call of poll checks.
 const pollBatch = 256
 
-// markRegistered notes that the poller watches these conns. It reports each arrival once, and the old process may have taken
-// a report without reading. So a conn that is readable now is reported again.
+// markRegistered notes that the poller watches these conns. It reports each arrival once, and the old process may have
+// taken a report without reading. So a conn that is readable now is reported again.
 func markRegistered(conns []*Kept) {
 	var fds [pollBatch]unix.PollFd
 	for i, k := range conns {

@@ -9,9 +9,9 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Bulk data passes from socket to socket by splice(2), through a pipe. A piece is only as large as its destination has room
-// for, and leaves the pipe within the same call. So a loop needs one pipe, no conn holds one, and neither the send queue
-// budget nor a snapshot has to know of it.
+// Bulk data passes from socket to socket by splice(2), through a pipe. A piece is only as large as its destination has
+// room for, and leaves the pipe within the same call. So a loop needs one pipe, no conn holds one, and neither the send
+// queue budget nor a snapshot has to know of it.
 //
 //	source ──splice──▶ pipe ──splice──▶ destination
 //	                     └──read──▶ send queue, if the kernel takes less after all
@@ -25,8 +25,9 @@ const (
 	splicePipeLife = time.Second
 )
 
-// A Splicer is a [Handler] that passes its input on unchanged. While that arrives in large pieces, Splice is called before
-// each read. It may give the socket fd to [Conn.SpliceFrom], and returns the result. Data gets whatever is not moved.
+// A Splicer is a [Handler] that passes its input on unchanged. While that arrives in large pieces, Splice is called
+// before each read. It may give the socket fd to [Conn.SpliceFrom], and returns the result. Data gets whatever is not
+// moved.
 type Splicer interface{ Splice(fd int) (moved int) }
 
 // offerSplice lets the handler of c splice, and reports whether it has. Input that comes in small pieces is read again.
@@ -43,11 +44,11 @@ func (l *Loop) offerSplice(c *Conn, isFirstRead bool) bool {
 	return moved > 0
 }
 
-// SpliceFrom moves up to n bytes to c from the socket fd, which a [Splicer] on the same loop has been given, without copying
-// them through the process. They follow what has been written, and failures are as for Write.
+// SpliceFrom moves up to n bytes to c from the socket fd, which a [Splicer] on the same loop has been given, without
+// copying them through the process. They follow what has been written, and failures are as for Write.
 //
-// It moves nothing if the source has nothing, if splicing does not pay or is not possible, or if the socket of c is full.
-// In the last case Over reports true, and Drained follows.
+// It moves nothing if the source has nothing, if splicing does not pay or is not possible, or if the socket of c is
+// full. In the last case Over reports true, and Drained follows.
 func (c *Conn) SpliceFrom(fd, n int) (moved int) {
 	l := c.loop.Load()
 	n = min(n, c.spliceLimit(l))
@@ -78,8 +79,8 @@ func (c *Conn) SpliceFrom(fd, n int) (moved int) {
 // SpliceFrom moves nothing: the bytes have to be encrypted.
 func (t *TLS) SpliceFrom(int, int) int { return 0 }
 
-// spliceLimit is the size of the largest piece. It has to fit into the kernel's buffer beside what is unsent there, and at
-// worst into the send queue.
+// spliceLimit is the size of the largest piece. It has to fit into the kernel's buffer beside what is unsent there, and
+// at worst into the send queue.
 func (c *Conn) spliceLimit(l *Loop) int {
 	n := min(maxSplice, c.queueLimit(l))
 	if bound := l.engine.opts.KernelBuffer; bound > 0 {
@@ -121,7 +122,8 @@ func (p *splicePipe) open(l *Loop) bool {
 	return p.state == splicePipeOpen
 }
 
-// fill moves up to n bytes into the pipe. It leaves a FIN to the next read: splice also returns 0 in front of urgent data.
+// fill moves up to n bytes into the pipe. It leaves a FIN to the next read: splice also returns 0 in front of urgent
+// data.
 func (p *splicePipe) fill(l *Loop, from *Conn, n int) int {
 	n, errno := sysSplice(int(from.fd), p.w, n)
 	if isSocketError(errno) {
@@ -158,8 +160,8 @@ func (p *splicePipe) empty(l *Loop, to *Conn, n int, before sendRoom) {
 	}
 }
 
-// isSocketError reports whether the result of a splice tells of a broken connection. EINVAL says that a socket of this kind
-// cannot be spliced.
+// isSocketError reports whether the result of a splice tells of a broken connection. EINVAL says that a socket of this
+// kind cannot be spliced.
 func isSocketError(errno syscall.Errno) bool {
 	return errno != 0 && errno != syscall.EAGAIN && errno != syscall.EINVAL
 }

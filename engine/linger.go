@@ -4,8 +4,8 @@ package engine
 
 import "time"
 
-// A Lingerer is a [Handler] that forwards a byte stream. Its peer can learn only from a reset that nobody reads its bytes
-// any more, so input after Close is answered with one, behind the queued output and the FIN.
+// A Lingerer is a [Handler] that forwards a byte stream. Its peer can learn only from a reset that nobody reads its
+// bytes any more, so input after Close is answered with one, behind the queued output and the FIN.
 type Lingerer interface {
 	// LingerTime returns how long the reset waits once the peer has received everything. This gives a peer that is
 	// still writing the time to read a response. If ok is false, the conn closes like any other.

@@ -8,8 +8,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// canNestEpoll reports whether every event passes through the chain of epoll instances that [parking] needs. gVisor accepts
-// the chain, but reports only the first event, so a parked loop would sleep forever.
+// canNestEpoll reports whether every event passes through the chain of epoll instances that [parking] needs. gVisor
+// accepts the chain, but reports only the first event, so a parked loop would sleep forever.
 var canNestEpoll = sync.OnceValue(func() bool {
 	source, err := unix.Eventfd(0, unix.EFD_CLOEXEC|unix.EFD_NONBLOCK)
 	if err != nil {

@@ -3,13 +3,16 @@ package engine
 import "time"
 
 const (
-	// maxOverwork is by how much the time that a calm loop works may exceed the time that it sleeps. Beyond it, the engine is busy.
+	// maxOverwork is by how much the time that a calm loop works may exceed the time that it sleeps. Beyond it, the
+	// engine is busy.
 	maxOverwork = 10 * time.Millisecond
-	// retryOverwork takes its place after a busy spell, so that a loop under steady load spends 1% of its time on measuring.
+	// retryOverwork takes its place after a busy spell, so that a loop under steady load spends 1% of its time on
+	// measuring.
 	retryOverwork = time.Millisecond
 )
 
-// An overwork is the time by which a loop has lately worked more than it has slept. It grows while the load is above 50%.
+// An overwork is the time by which a loop has lately worked more than it has slept. It grows while the load is above
+// 50%.
 type overwork time.Duration
 
 // add accounts for a sleep and the work after it, and reports whether the loop is busy.

@@ -6,7 +6,8 @@ import (
 	"fmt"
 )
 
-// What cannot leave its loop, such as a carried conn or an HTTP/2 stream, is reached from elsewhere through a socket pair.
+// What cannot leave its loop, such as a carried conn or an HTTP/2 stream, is reached from elsewhere through a socket
+// pair.
 
 // Pair opens both ends of a new socket pair on l. It gives one to open, and returns the other, which ignores its events
 // until it gets a handler. Loop only.
@@ -19,8 +20,8 @@ func (l *Loop) Pair(open func(*Conn) Handler) (*Conn, error) {
 	return l.openSocket(ends[1], func(*Conn) Handler { return leftOver{} }), nil
 }
 
-// Adopt makes a conn of l of the connected TCP socket fd, which package net has accepted and made non-blocking. It closes
-// fd if l has ended. It is safe for any goroutine.
+// Adopt makes a conn of l of the connected TCP socket fd, which package net has accepted and made non-blocking. It
+// closes fd if l has ended. It is safe for any goroutine.
 func (l *Loop) Adopt(fd int, open func(*Conn) Handler) {
 	if !l.Post(func() { l.openSocket(fd, open) }) {
 		sysClose(fd)

@@ -4,9 +4,9 @@ package engine
 
 import "sync"
 
-// Park calls fn while every loop waits between two tasks, so fn may use and change whatever belongs to any loop. It must
-// be short, and must not wait for a loop. Unlike [Engine.Freeze], Park leaves posted tasks for later. It reports false,
-// without calling fn, if the engine has stopped.
+// Park calls fn while every loop waits between two tasks, so fn may use and change whatever belongs to any loop. It
+// must be short, and must not wait for a loop. Unlike [Engine.Freeze], Park leaves posted tasks for later. It reports
+// false, without calling fn, if the engine has stopped.
 func (e *Engine) Park(fn func()) bool {
 	var parked sync.WaitGroup
 	resume := make(chan struct{})

@@ -2,8 +2,8 @@
 
 package engine
 
-// Backlog reports whether written bytes wait for the peer to make room, and a mark that grows as the peer receives them.
-// Where the kernel does not count acknowledged bytes, the mark grows only while the backlog shrinks.
+// Backlog reports whether written bytes wait for the peer to make room, and a mark that grows as the peer receives
+// them. Where the kernel does not count acknowledged bytes, the mark grows only while the backlog shrinks.
 func (c *Conn) Backlog() (mark int64, isBehind bool) {
 	pending := c.Pending()
 	if c.fd < 0 {

@@ -74,7 +74,8 @@ func (r *records) sealOne12(k *key, dst []byte, kind byte, p []byte) []byte {
 	return dst
 }
 
-// control12 takes a record other than data, as crypto/tls does: it refuses renegotiation, and ignores a few warnings in a row.
+// control12 takes a record other than data, as crypto/tls does: it refuses renegotiation, and ignores a few warnings in
+// a row.
 func (r *records) control12(kind byte, p []byte) error {
 	switch {
 	case kind == recordHandshake && r.flags&recordClient != 0:
@@ -121,7 +122,8 @@ func (t *trafficSecrets) keyBlock(s *suite, isClient bool, hello []byte) (client
 }
 
 // noteSession takes the master secret from a session, because crypto/tls logs none when it resumes one. The encoding
-// may change with Go: then newRecords finds the keys wrong and the connection stays with crypto/tls, which a test notices.
+// may change with Go: then newRecords finds the keys wrong and the connection stays with crypto/tls, which a test
+// notices.
 func (t *trafficSecrets) noteSession(session *tls.SessionState) {
 	b, err := session.Bytes()
 	s := cryptobyte.String(b)

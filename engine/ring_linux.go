@@ -69,7 +69,8 @@ func hasSeccompFilter() bool {
 	return err != nil || bytes.Contains(status, []byte("\nSeccomp:\t2"))
 }
 
-// openRing returns a ring for size sends at once, or nil if the kernel is too old or a container or sysctl forbids io_uring.
+// openRing returns a ring for size sends at once, or nil if the kernel is too old or a container or sysctl forbids
+// io_uring.
 func openRing(size uint32) *ring {
 	p := ringParams{flags: ringSetupSubmitAll}
 	fd, _, errno := unix.Syscall(unix.SYS_IO_URING_SETUP, uintptr(size), uintptr(unsafe.Pointer(&p)), 0)
@@ -113,7 +114,8 @@ func (r *ring) queueSend(fd int, p []byte) {
 	r.queued++
 }
 
-// submit performs the queued sends, and returns how many of them, from the first, have a result. After an error the ring must be closed.
+// submit performs the queued sends, and returns how many of them, from the first, have a result. After an error the
+// ring must be closed.
 func (r *ring) submit() (taken int, err error) {
 	queued := uintptr(r.queued)
 	r.sqTail.Add(r.queued)

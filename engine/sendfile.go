@@ -16,8 +16,8 @@ import (
 // be in the page cache, or the loop waits for the disk.
 //
 // The error is [errors.ErrUnsupported] if the caller has to read and Write the bytes instead, and [io.ErrUnexpectedEOF]
-// if the file ends at offset. A failure of the socket closes c later, as with Write. With n = 0, SendFile only tells whether it
-// is supported.
+// if the file ends at offset. A failure of the socket closes c later, as with Write. With n = 0, SendFile only tells
+// whether it is supported.
 func (c *Conn) SendFile(fd int, offset int64, n int) (sent int, err error) {
 	if !hasZeroCopy || c.isCarried() {
 		return 0, errors.ErrUnsupported
@@ -51,8 +51,8 @@ func (c *Conn) SendFile(fd int, offset int64, n int) (sent int, err error) {
 	return sent, nil
 }
 
-// sendFile sends what the socket takes; errno is that of its last call. A client that keeps up takes a file of moderate size
-// under the usual bound on unsent bytes, which is then left alone.
+// sendFile sends what the socket takes; errno is that of its last call. A client that keeps up takes a file of moderate
+// size under the usual bound on unsent bytes, which is then left alone.
 func (c *Conn) sendFile(l *Loop, file int, offset int64, n int) (sent int, errno syscall.Errno) {
 	socket, pipe, o := int(c.fd), &l.splicePipe, &l.engine.opts
 	filled := c.mapIntoPipe(l, file, offset, n)
@@ -79,9 +79,9 @@ func (c *Conn) sendFile(l *Loop, file int, offset int64, n int) (sent int, errno
 	return sent, errno
 }
 
-// mapIntoPipe fills the loop's pipe from the mapping of a memory file if the socket has room for all n bytes, which saves a
-// tenth of the CPU time. Everything else is left to sendfile, as is a memory file where the loop has no ring: a seccomp filter
-// may punish vmsplice too.
+// mapIntoPipe fills the loop's pipe from the mapping of a memory file if the socket has room for all n bytes, which
+// saves a tenth of the CPU time. Everything else is left to sendfile, as is a memory file where the loop has no ring: a
+// seccomp filter may punish vmsplice too.
 func (c *Conn) mapIntoPipe(l *Loop, file int, offset int64, n int) (filled int) {
 	if content := fileutil.MemFileContent(file); l.batch.ring != nil && minSplice <= n && n <= c.spliceLimit(l) && offset+int64(n) <= int64(len(content)) {
 		if sysHasSendRoom(int(c.fd), n) && l.splicePipe.open(l) {
@@ -94,7 +94,8 @@ func (c *Conn) mapIntoPipe(l *Loop, file int, offset int64, n int) (filled int) 
 // SendFile reports [errors.ErrUnsupported]: the bytes have to be encrypted.
 func (t *TLS) SendFile(int, int64, int) (int, error) { return 0, errors.ErrUnsupported }
 
-// canBypassQueue reports whether bytes may go straight to the socket. If earlier ones are queued, Over reports true from now on.
+// canBypassQueue reports whether bytes may go straight to the socket. If earlier ones are queued, Over reports true
+// from now on.
 func (c *Conn) canBypassQueue() bool {
 	if c.flags&(flagBlocked|flagNoWrite) == flagBlocked {
 		c.flags |= flagOver

@@ -9,16 +9,16 @@ import (
 	"time"
 )
 
-// A server is silent when its kernel acknowledges nothing: its host is gone, or packets to it are dropped. A process that
-// is slow or frozen is not silent.
+// A server is silent when its kernel acknowledges nothing: its host is gone, or packets to it are dropped. A process
+// that is slow or frozen is not silent.
 //
 // A loop samples one conn to each server once a second, and has the kernel send keepalive probes on that sentinel while
 // it is quiet. If the sentinel falls silent, all conns to the server become suspects and are probed too. Each ends only
 // for its own silence, since one address may stand for several hosts, and only if other conns cannot explain that; see
 // [controlConn].
 //
-// A server that receives nothing may still send: one burst of new data, and then retransmissions. The kernel counts those
-// as signs of life, so the samples compare its counters instead.
+// A server that receives nothing may still send: one burst of new data, and then retransmissions. The kernel counts
+// those as signs of life, so the samples compare its counters instead.
 
 const (
 	// silentAfter is how long an acknowledgment must be missing before the server is reported.
@@ -34,8 +34,8 @@ const (
 type SilencePolicy interface {
 	// Watches reports whether the conns that were dialed to addr are to be watched.
 	Watches(addr netip.AddrPort) bool
-	// OnSilence is called once a second on each loop that has a silent conn to addr. Established conns end with ETIMEDOUT
-	// after timeout, unless that is 0. If the server is replaced, dials and [Retriable] conns end at once.
+	// OnSilence is called once a second on each loop that has a silent conn to addr. Established conns end with
+	// ETIMEDOUT after timeout, unless that is 0. If the server is replaced, dials and [Retriable] conns end at once.
 	OnSilence(addr netip.AddrPort) (timeout time.Duration, replaced bool)
 }
 
@@ -68,8 +68,8 @@ type watchedConn struct {
 }
 
 // SilentFor returns how long ago the server at addr last acknowledged anything on a watched conn of any loop, or the
-// longest duration if that is not known. Samples are a second apart, and so are the probes of a quiet conn, so the result
-// for a working server can reach 2 s. The time by which a sample is late does not count. Safe for any goroutine.
+// longest duration if that is not known. Samples are a second apart, and so are the probes of a quiet conn, so the
+// result for a working server can reach 2 s. The time by which a sample is late does not count. Safe for any goroutine.
 func (e *Engine) SilentFor(addr netip.AddrPort) time.Duration {
 	silentFor := time.Duration(math.MaxInt64)
 	for _, l := range e.loop {

@@ -38,16 +38,16 @@ func ackStateOf(info *unix.TCPInfo) ackState {
 	return state
 }
 
-// isResending reports whether the kernel retransmits because of loss. Retransmissions into a closed window are probes of
-// a peer that does not read. Linux backs them off without counting them, and keeps the count of an earlier loss. The
+// isResending reports whether the kernel retransmits because of loss. Retransmissions into a closed window are probes
+// of a peer that does not read. Linux backs them off without counting them, and keeps the count of an earlier loss. The
 // window alone cannot tell, since Linux before 5.4 reports none.
 func isResending(info *unix.TCPInfo) bool {
 	probesWindow := info.Snd_wnd == 0 && info.Backoff > info.Retransmits
 	return info.Retransmits > 0 && !probesWindow
 }
 
-// longestResendGap is the longest time until the next retransmission. Linux's timer wheel rounds a timeout up by as much
-// as 8/63 of its length.
+// longestResendGap is the longest time until the next retransmission. Linux's timer wheel rounds a timeout up by as
+// much as 8/63 of its length.
 func longestResendGap(info *unix.TCPInfo) time.Duration {
 	timeout := time.Duration(info.Rto) * time.Microsecond
 	return timeout + timeout/7

@@ -115,7 +115,8 @@ func (s *silenceSweep) clearSuspect(c *watchedConn, state ackState) {
 	}
 }
 
-// needsControl reports whether c is about to reach the timeout, and no control connection has tested its silence lately.
+// needsControl reports whether c is about to reach the timeout, and no control connection has tested its silence
+// lately.
 func (s *silenceSweep) needsControl(c *watchedConn) bool {
 	switch k := s.control; {
 	case s.timeout == 0, s.waited(c) < s.timeout-controlTime, k.isOpen():

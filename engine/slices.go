@@ -30,7 +30,8 @@ func (l *Loop) Budget() int {
 }
 
 // readEnded reads a conn whose peer has ended, or queues it if many have. The poller reports events in their order, so
-// after a mass disconnect the remaining clients would wait for all those closes. Queueing an event costs next to nothing.
+// after a mass disconnect the remaining clients would wait for all those closes. Queueing an event costs next to
+// nothing.
 func (l *Loop) readEnded(c *Conn) {
 	d := &l.deferred
 	if d.ended.Len() == 0 && d.ends < perTurn {

@@ -63,8 +63,8 @@ func (e *spliceEnd) EOF() {
 	e.SpliceEnd.EOF()
 }
 
-// peerClosed handles a write to a socket whose peer has closed it. The peer may have responded first, for example to a request
-// whose body it did not want, so the socket must still be read.
+// peerClosed handles a write to a socket whose peer has closed it. The peer may have responded first, for example to a
+// request whose body it did not want, so the socket must still be read.
 func (e *spliceEnd) peerClosed(l *Loop) {
 	e.c.stopWriting(l)
 	e.other.c.Resume()

@@ -8,9 +8,9 @@ import (
 	"syscall"
 )
 
-// TimeOutDialed ends the conns that were dialed to one of the servers with ETIMEDOUT. It is for a server whose process is
-// known to have failed, although its kernel still acknowledges. A paused conn stays, because a slow client has yet to get
-// what the kernel has received. Safe for any goroutine; it does not wait.
+// TimeOutDialed ends the conns that were dialed to one of the servers with ETIMEDOUT. It is for a server whose process
+// is known to have failed, although its kernel still acknowledges. A paused conn stays, because a slow client has yet
+// to get what the kernel has received. Safe for any goroutine; it does not wait.
 func (e *Engine) TimeOutDialed(servers []netip.AddrPort) {
 	for i := range e.NumLoops() {
 		l := e.Loop(i)

@@ -40,8 +40,8 @@ func (c *Conn) Verify() {
 }
 
 // limitStall shortens the stall timeout for the time that is left. Linux applies that timeout to a closed window too,
-// so it is lifted while the peer answers the window probes, before it can expire. One unanswered probe means nothing: a peer's kernel
-// limits the rate of those answers.
+// so it is lifted while the peer answers the window probes, before it can expire. One unanswered probe means nothing: a
+// peer's kernel limits the rate of those answers.
 func (c *Conn) limitStall(left time.Duration) {
 	const interval = verifyWithin / 2
 	l, fd, stall := c.Loop(), int(c.fd), verifyWithin

@@ -18,8 +18,9 @@ func sysSendMore(fd int, p []byte) (int, syscall.Errno) {
 	return result(syscall.RawSyscall6(unix.SYS_SENDTO, uintptr(fd), uintptr(unsafe.Pointer(&p[0])), uintptr(len(p)), unix.MSG_NOSIGNAL|unix.MSG_MORE, 0, 0))
 }
 
-// sysSendFile tells the scheduler of the call only for a file on disk, so that the rest of the process goes on if a page
-// has been evicted after all. That is costly: the call lasts long enough for the runtime to hand the processor to another thread.
+// sysSendFile tells the scheduler of the call only for a file on disk, so that the rest of the process goes on if a
+// page has been evicted after all. That is costly: the call lasts long enough for the runtime to hand the processor to
+// another thread.
 func sysSendFile(socket, file int, offset int64, n int) (int, syscall.Errno) {
 	if bits.UintSize == 64 && fileutil.MemFileContent(file) != nil { // elsewhere, SYS_SENDFILE takes a 32-bit offset
 		sent, errno := result(syscall.RawSyscall6(unix.SYS_SENDFILE, uintptr(socket), uintptr(file), uintptr(unsafe.Pointer(&offset)), uintptr(n), 0, 0))

@@ -27,8 +27,8 @@ type comparison struct {
 	kinds int       // kinds counts the distinct messages in a.
 }
 
-// compare checks whether two captures of about the same period hold the same feed. Messages that one received before the other
-// started, or after it ended, do not count as differences.
+// compare checks whether two captures of about the same period hold the same feed. Messages that one received before
+// the other started, or after it ended, do not count as differences.
 func compare(a, b []message, ignore *regexp.Regexp) comparison {
 	seed := maphash.MakeSeed()
 	a, x := hashMessages(a, ignore, seed)

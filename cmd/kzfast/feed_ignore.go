@@ -11,8 +11,8 @@ import (
 // capture.
 const sampleSize = 5000
 
-// proposeIgnore returns a minimal expression that makes two captures match by ignoring timestamps, counters, connection ids
-// and heartbeats. It returns nil if there is none.
+// proposeIgnore returns a minimal expression that makes two captures match by ignoring timestamps, counters, connection
+// ids and heartbeats. It returns nil if there is none.
 func proposeIgnore(a, b []message) *regexp.Regexp {
 	x, y := a[:min(len(a), sampleSize)], b[:min(len(b), sampleSize)]
 	parts := append(slices.Clone(timestampPatterns), monotonicFields(x, y)...)
@@ -101,7 +101,8 @@ func fieldPattern(name, value string) string {
 
 var digits = regexp.MustCompile(`\d+`)
 
-// heartbeatPatterns returns patterns for whole messages that repeat and have no digits beyond those that ignore matches.
+// heartbeatPatterns returns patterns for whole messages that repeat and have no digits beyond those that ignore
+// matches.
 func heartbeatPatterns(a, b []message, ignore *regexp.Regexp) (parts []string) {
 	known := map[string]int{}
 	for _, received := range [][]message{a, b} {

@@ -31,7 +31,8 @@ func mayWriteBoth(outer string, force bool) error {
 	return nil
 }
 
-// writeInner writes the inner gateway's configuration and key. It keeps an existing key, which running gateways may use.
+// writeInner writes the inner gateway's configuration and key. It keeps an existing key, which running gateways may
+// use.
 func writeInner(dir string, p *setup.Plan) error {
 	text, err := p.InnerText()
 	if err != nil {

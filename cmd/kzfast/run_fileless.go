@@ -41,8 +41,8 @@ func filelessVariables() (names []string) {
 	return names
 }
 
-// configure puts the configuration that 'kzfast new' would write into o, and returns a name for it. The name is the same in each
-// process of one gateway, because the path of the admin socket derives from it.
+// configure puts the configuration that 'kzfast new' would write into o, and returns a name for it. The name is the
+// same in each process of one gateway, because the path of the admin socket derives from it.
 func (f *filelessFlags) configure(o *conf.Options, notes io.Writer) (name string, err error) {
 	if f.firewall {
 		return "", errors.New("--firewall needs two gateways that share a key; write their files with 'kzfast new --firewall', and run each with --config")

@@ -109,8 +109,8 @@ func (j *JWT) Login(ctx context.Context, c *Credentials) ([]string, error) {
 	return nil, UnknownKey
 }
 
-// normalizeIssuer returns an issuer without "https://" and a trailing slash, which issuers use inconsistently between their tokens
-// and their documents.
+// normalizeIssuer returns an issuer without "https://" and a trailing slash, which issuers use inconsistently between
+// their tokens and their documents.
 func normalizeIssuer(issuer string) string {
 	return strings.TrimSuffix(strings.TrimPrefix(issuer, "https://"), "/")
 }

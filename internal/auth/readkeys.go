@@ -29,8 +29,8 @@ type publicKey struct {
 	X5C  json.RawMessage `json:"x5c,omitempty"`
 }
 
-// readKeys parses a key set, and skips keys that are not for signatures (RFC 7517 §5). It also accepts a map from key id to
-// certificate, which some issuers serve instead.
+// readKeys parses a key set, and skips keys that are not for signatures (RFC 7517 §5). It also accepts a map from key
+// id to certificate, which some issuers serve instead.
 func readKeys(text []byte) (*keySet, error) {
 	text = bytes.TrimPrefix(text, []byte("\ufeff"))
 	var fields map[string]json.RawMessage

@@ -74,8 +74,8 @@ func (a *authorities) rooted(cert *x509.Certificate, now time.Time) bool {
 // the one-minute poll of a store, so a chain switches issuers before the old one expires.
 const expiryMargin = time.Hour
 
-// issuer returns the certificate that signed cert. Files often hold an authority's expired certificate next to its successor,
-// and both match, so the first valid one wins.
+// issuer returns the certificate that signed cert. Files often hold an authority's expired certificate next to its
+// successor, and both match, so the first valid one wins.
 func (a *authorities) issuer(cert *x509.Certificate, now time.Time) (best *x509.Certificate) {
 	if bytes.Equal(cert.RawSubject, cert.RawIssuer) {
 		return nil
@@ -95,7 +95,8 @@ func (a *authorities) issuer(cert *x509.Certificate, now time.Time) (best *x509.
 	return best
 }
 
-// signed reports whether by may have signed cert. Obsolete signature algorithms pass: rejecting them is up to the client.
+// signed reports whether by may have signed cert. Obsolete signature algorithms pass: rejecting them is up to the
+// client.
 func signed(cert, by *x509.Certificate) bool {
 	if a, b := cert.AuthorityKeyId, by.SubjectKeyId; len(a) > 0 && len(b) > 0 && !bytes.Equal(a, b) {
 		return false

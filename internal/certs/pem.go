@@ -32,8 +32,8 @@ var bareBase64 = regexp.MustCompile(`(?m)^[ \t]*MII[A-Za-z0-9+/]{40}`)
 // knownLabel matches the usual labels. A boundary with another label must have all its dashes.
 var knownLabel = regexp.MustCompile(`^((TRUSTED|X509|NEW|RSA|EC|DSA|DH|ENCRYPTED|PRIVATE|PUBLIC|OPENSSH) )*(CERTIFICATE|KEY|REQUEST|CRL|PARAMETERS|PKCS7|CMS)$`)
 
-// ascii strips the zero bytes of UTF-16 and normalizes line ends to \n. Text around the blocks may be in any encoding, or in
-// several, since Windows appends UTF-16 to any file.
+// ascii strips the zero bytes of UTF-16 and normalizes line ends to \n. Text around the blocks may be in any encoding,
+// or in several, since Windows appends UTF-16 to any file.
 func ascii(text []byte) []byte {
 	return fileutil.Lines(bytes.ReplaceAll(text, []byte{0}, nil))
 }
@@ -58,8 +58,8 @@ func (s *scanner) lineOf(at int) int {
 	return s.line
 }
 
-// next advances to the next boundary. It returns the text before it, whether it is a BEGIN line, and its label, which is "" at
-// the end of the text. Lines that start with # are comments.
+// next advances to the next boundary. It returns the text before it, whether it is a BEGIN line, and its label, which
+// is "" at the end of the text. Lines that start with # are comments.
 func (s *scanner) next() (before []byte, begins bool, kind string) {
 	from := s.at
 	for i := from; ; i++ {
@@ -132,8 +132,8 @@ func firstRune(text []byte) string {
 	return string(r)
 }
 
-// decode parses the body of b: the headers of legacy keys, then base64. Lines may be indented, joined, or separated by a
-// literal backslash and n, as in environment variables.
+// decode parses the body of b: the headers of legacy keys, then base64. Lines may be indented, joined, or separated by
+// a literal backslash and n, as in environment variables.
 func (b *block) decode(text []byte, line int) error {
 	begin := line
 	if i := bytes.LastIndexByte(text, ':'); i >= 0 {

@@ -45,8 +45,8 @@ func (c *contents) readPKCS12(data []byte, password string) error {
 	return fmt.Errorf("it is a PKCS12 store of an unusual kind; export its certificates as PEM (%w)", err)
 }
 
-// hasBoundedMAC reports whether a PKCS #12 file has a MAC whose iteration count is at most rounds. The MAC protects the other
-// iteration counts in the file.
+// hasBoundedMAC reports whether a PKCS #12 file has a MAC whose iteration count is at most rounds. The MAC protects the
+// other iteration counts in the file.
 func hasBoundedMAC(data []byte, rounds int) bool {
 	var file struct {
 		Version   int

@@ -43,7 +43,8 @@ func (rc *requestContext) logInterruption(why session.End) {
 	rc.logAccess()
 }
 
-// cancel tells the handler that the request is abandoned, and ends the client's connection with the response incomplete.
+// cancel tells the handler that the request is abandoned, and ends the client's connection with the response
+// incomplete.
 func (rc *requestContext) cancel(why session.End) {
 	x, reset := rc.x, rc.framing == unframed
 	x.cancelRequest(why)

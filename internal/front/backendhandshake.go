@@ -137,8 +137,8 @@ func (h *backendHandshake) Close(code wsproto.Code, _ string) {
 	}
 }
 
-// IsHandshakeOnDrainingRoute reports whether c is a WebSocket handshake that waits for its backend while its route is shutting
-// down gracefully. The client would be refused even if the backend accepted it.
+// IsHandshakeOnDrainingRoute reports whether c is a WebSocket handshake that waits for its backend while its route is
+// shutting down gracefully. The client would be refused even if the backend accepted it.
 func IsHandshakeOnDrainingRoute(_ *session.Worker, c session.Session) bool {
 	h, ok := c.(*backendHandshake)
 	return ok && h.route.Draining.Load()

@@ -15,8 +15,8 @@ import (
 
 // A Balancer chooses the cluster member that serves a client which has connected to a balancer URI.
 type Balancer interface {
-	// Balance chooses a cluster member for the request q, and writes the choice into a. It must not take a lock, or retain
-	// q or a.
+	// Balance chooses a cluster member for the request q, and writes the choice into a. It must not take a lock, or
+	// retain q or a.
 	Balance(q *Query, a *Decision)
 }
 
@@ -103,8 +103,8 @@ func (x *exchange) balance(req *request) outcome {
 	return x.w.res.redirect(nameInUpgrade, a)
 }
 
-// saveDecision saves the balancer's decision if the request has to wait at choice.Local, so that the request continues at
-// that route. then is the outcome of serving the request, and is returned unchanged.
+// saveDecision saves the balancer's decision if the request has to wait at choice.Local, so that the request continues
+// at that route. then is the outcome of serving the request, and is returned unchanged.
 func (a *admission) saveDecision(choice *Decision, then outcome) outcome {
 	if then == waits {
 		a.decision = choice.clone()
@@ -211,8 +211,8 @@ func (r *response) redirect(name []byte, a *Decision) outcome {
 	return r.unavailable()
 }
 
-// queryBalancer returns the balancer's decision about req, which is valid until the worker's next query. The decision is
-// final once a backend has responded to the handshake, unless the route itself would now refuse the client.
+// queryBalancer returns the balancer's decision about req, which is valid until the worker's next query. The decision
+// is final once a backend has responded to the handshake, unless the route itself would now refuse the client.
 func (x *exchange) queryBalancer(req *request, kind ClientKind, suffix []byte) *Decision {
 	w, chosen := x.w, x.admission.decision
 	if chosen != nil && x.handshake.hasReachedBackend() && !chosen.Local.Draining.Load() && !chosen.Local.Unbound.Load() {
@@ -225,8 +225,8 @@ func (x *exchange) queryBalancer(req *request, kind ClientKind, suffix []byte) *
 	return w.askBalancer(req.route)
 }
 
-// redirectInBand completes the handshake, sends a redirect message inside the WebSocket, and closes it (protocol.md §3.2).
-// The URI in the message is empty if no member is available.
+// redirectInBand completes the handshake, sends a redirect message inside the WebSocket, and closes it
+// (protocol.md §3.2). The URI in the message is empty if no member is available.
 func (x *exchange) redirectInBand(req *request, a *Decision) outcome {
 	w, route, r := x.w, req.route, req.Head
 	offered := headers.Offered(r)

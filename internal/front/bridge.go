@@ -11,8 +11,8 @@ import (
 )
 
 // A bridge copies bytes between a client and a server without decoding messages. The server is a backend after a
-// proxied upgrade, or another member. On top of [transport.Splice], a bridge counts traffic, can close a WebSocket with a
-// close code, and exchanges [Signals] with the client.
+// proxied upgrade, or another member. On top of [transport.Splice], a bridge counts traffic, can close a WebSocket with
+// a close code, and exchanges [Signals] with the client.
 type bridge struct {
 	client, server transport.SpliceEnd
 	frames         passthrough // frames tracks the WebSocket frames that go from the server to the client.
@@ -152,8 +152,8 @@ func (b *bridge) cutOffClient(code wsproto.Code, reason string) {
 	}
 }
 
-// clientTimeout handles the timer of the client's connection. A closing WebSocket waits for the client's Close frame, and
-// then for the server's.
+// clientTimeout handles the timer of the client's connection. A closing WebSocket waits for the client's Close frame,
+// and then for the server's.
 func (b *bridge) clientTimeout() {
 	if !b.frames.closing() {
 		b.client.Timeout()

@@ -104,8 +104,9 @@ func (s *Signals) isHeartbeat(frame []byte) bool {
 	return err == nil && bytes.Equal(text, s.Heartbeat)
 }
 
-// HeartbeatSnapshotVersion is the snapshot version of the first release that echoes client heartbeats on proxied WebSockets.
-// An earlier release cannot take such a connection over, because it would forward the heartbeats to the backend.
+// HeartbeatSnapshotVersion is the snapshot version of the first release that echoes client heartbeats on proxied
+// WebSockets. An earlier release cannot take such a connection over, because it would forward the heartbeats to the
+// backend.
 const HeartbeatSnapshotVersion = 4
 
 const (

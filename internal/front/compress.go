@@ -48,8 +48,8 @@ func (rc *requestContext) RejectsRange(status int, fields []http1.Field) bool {
 	return rc.offer.RejectsRange(status, fields)
 }
 
-// RetryWithoutRange serves the request again without its Range header, to get the whole body. It aborts the response if no
-// retry is possible.
+// RetryWithoutRange serves the request again without its Range header, to get the whole body. It aborts the response if
+// no retry is possible.
 func (rc *requestContext) RetryWithoutRange() {
 	x := rc.x
 	if !rc.mayRetry() { // A retry is impossible, for example, if a binary upgrade has closed the listener.

@@ -12,11 +12,11 @@ import (
 // socket.
 
 const (
-	// compressionBudget is how many bytes an event loop compresses before it polls for I/O again, about 1 ms of CPU time.
-	// It covers two responses, because polling after each one costs 10% more CPU.
+	// compressionBudget is how many bytes an event loop compresses before it polls for I/O again, about 1 ms of CPU
+	// time. It covers two responses, because polling after each one costs 10% more CPU.
 	compressionBudget = 2 * compression.PieceBytes
-	// cheapWrite is the largest write, in bytes, that is compressed even when the budget is spent. It costs no more than
-	// the rest of a request.
+	// cheapWrite is the largest write, in bytes, that is compressed even when the budget is spent. It costs no more
+	// than the rest of a request.
 	cheapWrite = 2 << 10
 )
 
@@ -160,8 +160,8 @@ func (rc *requestContext) mustStream() bool {
 	return rc.status == 0 && rc.offer.Coding != compression.Identity && rc.w.compressor.isBusy()
 }
 
-// IsWaitingForCompressor reports whether writing is blocked only because the response waits for the event loop's shared compressor,
-// and not because of a slow client or a rate limit.
+// IsWaitingForCompressor reports whether writing is blocked only because the response waits for the event loop's shared
+// compressor, and not because of a slow client or a rate limit.
 func (rc *requestContext) IsWaitingForCompressor() bool {
 	if rc.encoding == nil || !rc.encoding.yielding || rc.x.t.Congested() {
 		return false

@@ -37,11 +37,12 @@
 // connection that arrives elsewhere moves there ([Worker.MoveTo]). HTTP/2 arrives here as one HTTP/1.1 connection for
 // each stream, and TCP and UDP clients pass only the access checks ([Worker.AdmitStream]).
 //
-// snapshot*.go and keepinner.go have the snapshots for a binary upgrade, in which the process re-executes. A reload in place needs none.
+// snapshot*.go and keepinner.go have the snapshots for a binary upgrade, in which the process re-executes. A reload in
+// place needs none.
 //
 // All methods run on the loop of their connection unless their comment says "safe for any goroutine". What many
 // connections share is either immutable behind an atomic pointer ([Port]) or belongs to the loop's [Worker].
 //
-// The package opens no socket, starts no goroutine, and knows neither the configuration nor the cluster. It reaches them
-// through interfaces: [resolve.Router], [Balancer] and [Authenticator].
+// The package opens no socket, starts no goroutine, and knows neither the configuration nor the cluster. It reaches
+// them through interfaces: [resolve.Router], [Balancer] and [Authenticator].
 package front

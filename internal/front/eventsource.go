@@ -19,8 +19,8 @@ import (
 //     retry.
 //   - Some browsers reconnect to the target of a redirect instead of the balancer. So it is never redirected.
 
-// HasLastEventID reports whether r carries a last event ID, with which a reconnecting client asks to continue a feed where
-// it left off.
+// HasLastEventID reports whether r carries a last event ID, with which a reconnecting client asks to continue a feed
+// where it left off.
 func HasLastEventID(r *http1.Request) bool {
 	id, _ := r.Header("Last-Event-ID")
 	return len(lastEventID(r, id)) > 0
@@ -103,8 +103,8 @@ func (x *exchange) balanceEvents(req *request) outcome {
 	}
 }
 
-// serveEventsLocally starts the event stream on this member, as if the client had connected to the service's own accept URI.
-// That route's admission rules apply too.
+// serveEventsLocally starts the event stream on this member, as if the client had connected to the service's own accept
+// URI. That route's admission rules apply too.
 func (x *exchange) serveEventsLocally(req *request, a *Decision) outcome {
 	if !a.Local.Events {
 		return x.w.res.nothing(req)
@@ -116,8 +116,8 @@ func (x *exchange) serveEventsLocally(req *request, a *Decision) outcome {
 	return x.dispatch(req)
 }
 
-// eventsCacheControl is the Cache-Control value of streams for an EventSource. Proxies must not cache an endless response,
-// nor compress it, which would delay events.
+// eventsCacheControl is the Cache-Control value of streams for an EventSource. Proxies must not cache an endless
+// response, nor compress it, which would delay events.
 var eventsCacheControl = []byte("no-store, no-transform")
 
 // IsTemporaryStatus reports whether an HTTP status means a transient failure, so that a retry may succeed.
@@ -125,8 +125,8 @@ func IsTemporaryStatus(status int) bool {
 	return status == 429 || status == 502 || status == 503 || status == 504
 }
 
-// SetReconnectResponse replaces r with an empty event stream, which makes an EventSource reconnect; an error status would make it
-// give up. The caller must close the connection after sending r.
+// SetReconnectResponse replaces r with an empty event stream, which makes an EventSource reconnect; an error status
+// would make it give up. The caller must close the connection after sending r.
 func SetReconnectResponse(r *http1.Reply) {
 	layout, http10 := r.Layout, r.HTTP10
 	r.Reset()
@@ -135,8 +135,8 @@ func SetReconnectResponse(r *http1.Reply) {
 	r.Body, r.Length = sse.AppendRetry(nil, emulation.RetryTime()), http1.LengthLast
 }
 
-// EventSourceRefusal returns the response for an EventSource that is refused at the connection limit: an empty stream that
-// makes it reconnect. It returns nil if the request is from another kind of client, which gets a 503. The response
+// EventSourceRefusal returns the response for an EventSource that is refused at the connection limit: an empty stream
+// that makes it reconnect. It returns nil if the request is from another kind of client, which gets a 503. The response
 // allows any origin, because it reveals nothing.
 func EventSourceRefusal(request []byte) []byte {
 	if !bytes.Contains(request, []byte("text/event-stream")) {

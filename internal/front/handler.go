@@ -69,8 +69,9 @@ func (x *exchange) startHandler(req *request) outcome {
 	return x.afterHandlerCall(rc, req, x.w.callHandler(req.route, rc))
 }
 
-// afterHandlerCall continues serving req after the initial call to the HTTP handler, which has returned the given request
-// handler, or nil if its response is complete. It either finishes the response or starts forwarding the request body.
+// afterHandlerCall continues serving req after the initial call to the HTTP handler, which has returned the given
+// request handler, or nil if its response is complete. It either finishes the response or starts forwarding the request
+// body.
 func (x *exchange) afterHandlerCall(rc *requestContext, req *request, handler loophttp.RequestHandler) outcome {
 	rc.request = nil
 	switch {
@@ -111,8 +112,8 @@ func (rc *requestContext) forwardEarly(req *request) {
 	}
 }
 
-// newRequestContext sets up the per-request state that an HTTP handler needs to serve req. The caller must call the handler,
-// and then [exchange.afterHandlerCall].
+// newRequestContext sets up the per-request state that an HTTP handler needs to serve req. The caller must call the
+// handler, and then [exchange.afterHandlerCall].
 func (x *exchange) newRequestContext(req *request) *requestContext {
 	w, route, head := x.w, req.route, req.Head
 	rc := w.takeRequestContext()
@@ -156,8 +157,8 @@ func (x *exchange) newRequestContext(req *request) *requestContext {
 	return rc
 }
 
-// callHandler passes the request to the route's HTTP handler, or to the [DryRun] if there is one. It returns the request
-// handler for further events.
+// callHandler passes the request to the route's HTTP handler, or to the [DryRun] if there is one. It returns the
+// request handler for further events.
 func (w *Worker) callHandler(route *Route, rc *requestContext) loophttp.RequestHandler {
 	if w.dry != nil {
 		return w.dry.Serve(route, rc)

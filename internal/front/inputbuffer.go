@@ -44,8 +44,8 @@ func (b *inputBuffer) release(w *Worker) {
 	}
 }
 
-// bufferInput replaces the connection's buffered input with p, to be served later. It avoids a copy if p already is the tail
-// of the buffer and takes up more than half of it.
+// bufferInput replaces the connection's buffered input with p, to be served later. It avoids a copy if p already is the
+// tail of the buffer and takes up more than half of it.
 func (x *exchange) bufferInput(p []byte) {
 	if len(p) == 0 {
 		x.in.release(x.w)
@@ -66,8 +66,8 @@ func endsWith(b *buffers.Buffer, p []byte) bool {
 	return b != nil && len(b.B) >= len(p) && &b.B[len(b.B)-len(p)] == &p[0]
 }
 
-// bufferPipelined buffers p, the input to serve after the pending response, and pauses reading if too much is buffered. Every
-// response resumes reading, so the limit has to be checked on each call.
+// bufferPipelined buffers p, the input to serve after the pending response, and pauses reading if too much is buffered.
+// Every response resumes reading, so the limit has to be checked on each call.
 func (x *exchange) bufferPipelined(p []byte) {
 	x.bufferInput(p)
 	if x.hasFullPipeline() {
@@ -75,8 +75,8 @@ func (x *exchange) bufferPipelined(p []byte) {
 	}
 }
 
-// resumePipelined resumes reading after a response that was sent from outside the connection's own callbacks. Pipelined requests
-// are served in a later callback, because the current one may be using the worker's request.
+// resumePipelined resumes reading after a response that was sent from outside the connection's own callbacks. Pipelined
+// requests are served in a later callback, because the current one may be using the worker's request.
 func (x *exchange) resumePipelined() {
 	x.t.SetTimeout(x.idleTimeout())
 	if x.in.isEmpty() {
@@ -99,8 +99,8 @@ func (x *exchange) hasFullPipeline() bool {
 	return size >= maxPipelinedBytes
 }
 
-// serveBuffered serves the buffered requests. Meanwhile the buffer is stored in Worker.serving, so that unserved input can
-// be buffered again without a copy.
+// serveBuffered serves the buffered requests. Meanwhile the buffer is stored in Worker.serving, so that unserved input
+// can be buffered again without a copy.
 func (x *exchange) serveBuffered() {
 	w, p := x.w, x.in.bytes()
 	outer := w.serving // Calls can nest, because a response may end while its request is being served.

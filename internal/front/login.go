@@ -50,8 +50,8 @@ func (l *Login) Reason() Reason {
 // loginTimeout bounds the wait for a check of credentials. It is a backstop: each authenticator has a shorter timeout.
 const loginTimeout = 30 * time.Second
 
-// A CredentialFinder is an [Authenticator] that extracts the credentials from a request itself. Other authenticators are given
-// the Authorization header.
+// A CredentialFinder is an [Authenticator] that extracts the credentials from a request itself. Other authenticators
+// are given the Authorization header.
 type CredentialFinder interface {
 	// Find returns the credentials to pass to Check, or nil if r has none. The result may alias r.
 	Find(r *http1.Request) []byte
@@ -114,8 +114,8 @@ func (req *request) limitExpiry(t time.Time) {
 	}
 }
 
-// authenticate authenticates req with the credentials in authorization, or simulates that in a [DryRun]. If now is false,
-// the result is not known yet, and is passed to the callback later.
+// authenticate authenticates req with the credentials in authorization, or simulates that in a [DryRun]. If now is
+// false, the result is not known yet, and is passed to the callback later.
 func (w *Worker) authenticate(req *request, authorization []byte, later func(Login)) (l Login, now bool) {
 	if w.dry != nil {
 		return w.dry.Login(req.route, req.Client, authorization)

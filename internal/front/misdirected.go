@@ -14,8 +14,8 @@ import (
 const (
 	// ProbeHeader marks an OPTIONS request as a member's probe of a client port. No service sees it.
 	ProbeHeader = "Kz-Probe"
-	// MemberHeader is the response header that identifies the cluster member which a probe has reached. It is omitted if
-	// that member serves the probed path, because relayed clients would then be served there too.
+	// MemberHeader is the response header that identifies the cluster member which a probe has reached. It is omitted
+	// if that member serves the probed path, because relayed clients would then be served there too.
 	MemberHeader = "Kz-Member"
 )
 

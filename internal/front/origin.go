@@ -32,8 +32,8 @@ func (req *request) isOwnPage(listed bool) bool {
 	return r.IsOwnPage(e)
 }
 
-// applyCORS restricts the CORS headers of a backend's response to what the route's origin policy allows, and adds "Vary:
-// Origin" where it is needed.
+// applyCORS restricts the CORS headers of a backend's response to what the route's origin policy allows, and adds
+// "Vary: Origin" where it is needed.
 func (d *delivery) applyCORS(status int, reason []byte, fields []http1.Field) (int, []byte, []http1.Field) {
 	now, fields := origin.Narrow(status, fields, d.cors)
 	if now != status {
@@ -45,8 +45,8 @@ func (d *delivery) applyCORS(status int, reason []byte, fields []http1.Field) (i
 	return now, reason, fields
 }
 
-// serveAccessPolicy serves clientaccesspolicy.xml, the cross-domain policy for browser plug-ins. It lists only the routes that
-// the client's network may use.
+// serveAccessPolicy serves clientaccesspolicy.xml, the cross-domain policy for browser plug-ins. It lists only the
+// routes that the client's network may use.
 func (x *exchange) serveAccessPolicy(req *request) outcome {
 	w := x.w
 	p := x.port.Routes.Load().Policy(req.target.Authority)

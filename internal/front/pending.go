@@ -15,7 +15,8 @@ import (
 // (see [waitProbe]), because browsers hide interim responses and some proxies take them for final ones.
 
 const (
-	// waitHeader carries the token by which a client identifies its pending handshake. The response to a probe echoes it.
+	// waitHeader carries the token by which a client identifies its pending handshake. The response to a probe echoes
+	// it.
 	waitHeader = "Kz-Wait"
 	// waitInterval is the time between two keepalives. Clients and relays time out after three times as long.
 	waitInterval = time.Second
@@ -23,8 +24,8 @@ const (
 
 var processing = []byte("HTTP/1.1 102 Processing\r\n\r\n")
 
-// PendingHandshakes indexes a gateway's unanswered handshakes by the tokens of their clients. It is safe for any goroutine,
-// and the zero value is empty.
+// PendingHandshakes indexes a gateway's unanswered handshakes by the tokens of their clients. It is safe for any
+// goroutine, and the zero value is empty.
 type PendingHandshakes struct {
 	mu      sync.Mutex
 	byToken map[string]*pendingHandshake

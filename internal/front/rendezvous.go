@@ -15,8 +15,8 @@ import (
 // connections do not count as clients: a member that is draining or full still accepts them, because its existing
 // clients depend on them.
 type TunnelAcceptor interface {
-	// AcceptTunnel accepts t as a reverse tunnel and returns the handler for its events, or nil to close it. At a WebSocket route,
-	// the handshake is already complete.
+	// AcceptTunnel accepts t as a reverse tunnel and returns the handler for its events, or nil to close it. At a
+	// WebSocket route, the handshake is already complete.
 	AcceptTunnel(t session.Transport) session.Handler
 	// Subprotocol returns the subprotocol to select when the peer offers it.
 	Subprotocol() string

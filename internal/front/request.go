@@ -203,7 +203,8 @@ func (req *request) IsTrusted() bool { return req.Client.Peer().Trusted }
 // IsRelayed reports whether the request is verified to have been proxied by another cluster member.
 func (req *request) IsRelayed() bool { return req.Client.Peer().Source == transport.Member }
 
-// WantsResumableSession reports whether the WebSocket handshake asks to start or resume a session that survives reconnects.
+// WantsResumableSession reports whether the WebSocket handshake asks to start or resume a session that survives
+// reconnects.
 func (req *request) WantsResumableSession() bool {
 	intent := resume.ParseHandshake(req.Head).Intent
 	return intent == resume.BeginSocket || intent.IsResume()

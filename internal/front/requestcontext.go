@@ -14,9 +14,9 @@ import (
 	"github.com/kzfast/kzfast/wsproto"
 )
 
-// A requestContext is one request at an HTTP handler, such as the proxy or the file server. It combines the roles of net/http's
-// ResponseWriter and request body. It is listed as a session until the response or the upgraded connection ends, and
-// the worker then reuses it.
+// A requestContext is one request at an HTTP handler, such as the proxy or the file server. It combines the roles of
+// net/http's ResponseWriter and request body. It is listed as a session until the response or the upgraded connection
+// ends, and the worker then reuses it.
 type requestContext struct {
 	session.Entry
 	delivery
@@ -215,8 +215,8 @@ func (rc *requestContext) mustClose() bool {
 // before the end of that body closes the connection.
 func (rc *requestContext) Duplex() { rc.duplex = true }
 
-// Switch implements [loophttp.RequestContext]. It sends the backend's 101 and starts copying bytes in both directions. first is
-// the data that the backend has sent after its 101.
+// Switch implements [loophttp.RequestContext]. It sends the backend's 101 and starts copying bytes in both directions.
+// first is the data that the backend has sent after its 101.
 func (rc *requestContext) Switch(reason []byte, fields []http1.Field, server session.Transport, first []byte) {
 	rc.countResponse(101)
 	rc.inner.noteResponse(101, fields)
@@ -292,7 +292,8 @@ func (rc *requestContext) Resume() {
 	rc.restartBodyTimer()
 }
 
-// End implements [loophttp.RequestContext]. It completes the response, and continues with the connection's next request.
+// End implements [loophttp.RequestContext]. It completes the response, and continues with the connection's next
+// request.
 func (rc *requestContext) End() {
 	if rc.deferEnd(callEnded) || rc.postponeEnd() {
 		return

@@ -18,8 +18,8 @@ var (
 	lastChunk         = []byte("0\r\n\r\n")
 )
 
-// Stream sends the status and headers in [requestContext.Reply]. The body of length bytes follows in calls of Write or SendFile.
-// A negative length means unknown.
+// Stream sends the status and headers in [requestContext.Reply]. The body of length bytes follows in calls of Write or
+// SendFile. A negative length means unknown.
 func (rc *requestContext) Stream(length int64) {
 	w := rc.w
 	r := &w.res

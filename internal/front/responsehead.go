@@ -18,8 +18,8 @@ const (
 	bodiless                       // The response has no body, and writes are discarded.
 )
 
-// Inform implements [loophttp.RequestContext]. It sends a 1xx response, except to HTTP/1.0 clients, which do not understand
-// them.
+// Inform implements [loophttp.RequestContext]. It sends a 1xx response, except to HTTP/1.0 clients, which do not
+// understand them.
 func (rc *requestContext) Inform(status int, reason []byte, fields []http1.Field) {
 	if rc.http10 {
 		return

@@ -20,8 +20,8 @@ import (
 type SessionOwners interface {
 	// Find returns the state of the member with the given instance ID.
 	Find(instance uint64) OwnerState
-	// Reach writes into a what is needed to proxy req to the member with the given instance ID. It reports false if that
-	// member is not online.
+	// Reach writes into a what is needed to proxy req to the member with the given instance ID. It reports false if
+	// that member is not online.
 	Reach(instance uint64, req *session.Request, a *Decision) bool
 	// DisplaceListener asks the other cluster members to close the disconnected GET stream of the Model Context
 	// Protocol session s. If it reports true, it calls done within a few seconds, on any goroutine, with whether a
@@ -61,8 +61,8 @@ func AliasOf(name string) Alias {
 	return Alias(h.Sum64())
 }
 
-// relayedResumeHeader is the header that tells a session's member where the resuming client has connected. It holds "http"
-// or "https" and the route's aliases in hexadecimal, separated by spaces.
+// relayedResumeHeader is the header that tells a session's member where the resuming client has connected. It holds
+// "http" or "https" and the route's aliases in hexadecimal, separated by spaces.
 const relayedResumeHeader = "Kz-Return"
 
 // admit applies the admission rules to a request that resumes a session. If the request will be relayed, forward

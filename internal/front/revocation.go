@@ -90,8 +90,8 @@ func (rc *requestContext) limitStream(sized bool) {
 	}
 }
 
-// RevokeWithGrace closes a session that the reloaded configuration no longer allows, like [session.Revoke]. An HTTP request
-// that the backend has received completely gets the grace period to finish, even across a binary upgrade.
+// RevokeWithGrace closes a session that the reloaded configuration no longer allows, like [session.Revoke]. An HTTP
+// request that the backend has received completely gets the grace period to finish, even across a binary upgrade.
 func RevokeWithGrace(c session.Session, why session.End, code wsproto.Code, reason string, grace time.Duration) {
 	rc, ok := c.(*requestContext)
 	if !ok || rc.wantsUpgrade || rc.IsUpgraded() || rc.isUnsent() {

@@ -18,8 +18,8 @@ import (
 // A Port is one listening address and the routes behind it. Its fields are
 // set before the first connection; Routes may be replaced at any time.
 type Port struct {
-	// FromMembers marks the cluster port, which has no routes and serves only requests that other members relay to resume
-	// sessions.
+	// FromMembers marks the cluster port, which has no routes and serves only requests that other members relay to
+	// resume sessions.
 	FromMembers bool
 	Secure      bool // Secure is set if clients use TLS, whether it ends here or at a proxy in front.
 	Routes      atomic.Pointer[Routes]
@@ -37,8 +37,8 @@ type Port struct {
 	// OpenHTTP2 returns the handler for a connection that begins with the HTTP/2 preface. It is nil if the port has no
 	// cleartext HTTP/2.
 	OpenHTTP2 func(t session.Transport) session.Handler
-	// StreamOf returns t if t is an unwrapped HTTP/2 stream, and otherwise nil. If StreamOf is nil, all headers are read
-	// and written as HTTP/1.1 text.
+	// StreamOf returns t if t is an unwrapped HTTP/2 stream, and otherwise nil. If StreamOf is nil, all headers are
+	// read and written as HTTP/1.1 text.
 	StreamOf func(t session.Transport) HTTP2Stream
 
 	// Retired is set once a configuration reload has replaced the port. Successor then returns the new port for the

@@ -170,8 +170,8 @@ func (b *bridge) sendFrame(op wsproto.Opcode, payload []byte) bool {
 	return true
 }
 
-// sendPending sends the gateway's own queued frames to the client, if the server's stream is at a point where they can be
-// inserted.
+// sendPending sends the gateway's own queued frames to the client, if the server's stream is at a point where they can
+// be inserted.
 func (f *passthrough) sendPending(t session.Transport) {
 	if f.pingPending {
 		f.ping(t)

@@ -15,9 +15,9 @@ import (
 
 func init() { columns.Register("visit", new(RequestContextSnapshot)) }
 
-// A RequestContextSnapshot is the snapshot of an HTTP/1 request in flight, with which the new process completes it after a binary
-// upgrade. It exists since snapshot version 2. The body timeout is not included, because the engine restores connection
-// timers.
+// A RequestContextSnapshot is the snapshot of an HTTP/1 request in flight, with which the new process completes it
+// after a binary upgrade. It exists since snapshot version 2. The body timeout is not included, because the engine
+// restores connection timers.
 type RequestContextSnapshot struct {
 	Request session.RequestSnapshot
 	Body    http1.KeptBody // Body is the state of the parser of the request body.
@@ -57,9 +57,9 @@ func (k *RequestContextSnapshot) Files() []int {
 	return nil
 }
 
-// Snapshot returns the request's snapshot for a binary upgrade, and reports whether the new process can take it over. After
-// a 101 the snapshot is a [RelaySnapshot]. If the handler cannot save its state, the request is replayed where that is
-// safe.
+// Snapshot returns the request's snapshot for a binary upgrade, and reports whether the new process can take it over.
+// After a 101 the snapshot is a [RelaySnapshot]. If the handler cannot save its state, the request is replayed where
+// that is safe.
 func (rc *requestContext) Snapshot(p session.Passage) (any, bool) {
 	end := &rc.expiry
 	if rc.IsUpgraded() {
@@ -93,7 +93,8 @@ func (rc *requestContext) Snapshot(p session.Passage) (any, bool) {
 	return k, ok
 }
 
-// restoreSession restores the in-flight HTTP request from the snapshot k after a binary upgrade, and continues it on the route r.
+// restoreSession restores the in-flight HTTP request from the snapshot k after a binary upgrade, and continues it on
+// the route r.
 func (k *RequestContextSnapshot) restoreSession(w *Worker, about *session.Snapshot, r *Route, p Passage) {
 	var rc *requestContext
 	var handler loophttp.RequestHandler

@@ -13,8 +13,8 @@ import (
 
 func init() { columns.Register("relay", new(RelaySnapshot)) }
 
-// A RelaySnapshot is the snapshot, for a binary upgrade, of a connection whose bytes are proxied to another cluster member
-// or, after a 101 response, to a backend.
+// A RelaySnapshot is the snapshot, for a binary upgrade, of a connection whose bytes are proxied to another cluster
+// member or, after a 101 response, to a backend.
 type RelaySnapshot struct {
 	Near, Far int // The connection numbers of the client and the server in the snapshot, or -1 for a closed one.
 	Client    netip.AddrPort
@@ -71,8 +71,8 @@ func (y *relay) Evict() {
 	y.Close(wsproto.CodeServiceRestart, "")
 }
 
-// Snapshot returns the relay's snapshot for a binary upgrade, and reports whether the new process can take it over. If the
-// other member has not responded yet, the snapshot is nil and the client's request is replayed.
+// Snapshot returns the relay's snapshot for a binary upgrade, and reports whether the new process can take it over. If
+// the other member has not responded yet, the snapshot is nil and the client's request is replayed.
 func (y *relay) Snapshot(p session.Passage) (any, bool) {
 	if y.awaitsMember() {
 		return saveReplayable(&y.clientEnd, p)
@@ -83,8 +83,8 @@ func (y *relay) Snapshot(p session.Passage) (any, bool) {
 	return y.snapshot(&RelaySnapshot{Client: y.remote, Member: y.member, Refused: y.discardsInput}, &y.expiry, p)
 }
 
-// snapshot saves the proxied connection's state and the login's expiry in k, the snapshot for a binary upgrade. It reports
-// false if the new process cannot take the connection over.
+// snapshot saves the proxied connection's state and the login's expiry in k, the snapshot for a binary upgrade. It
+// reports false if the new process cannot take the connection over.
 func (b *bridge) snapshot(k *RelaySnapshot, expiry *accessDeadline, p session.Passage) (_ any, ok bool) {
 	if b.hasHeartbeat() && !session.CanReadSnapshot(p, HeartbeatSnapshotVersion) {
 		return nil, false
@@ -111,7 +111,8 @@ func (b *bridge) snapshot(k *RelaySnapshot, expiry *accessDeadline, p session.Pa
 	return k, ok
 }
 
-// restoreSession restores the proxied connection from the snapshot k after a binary upgrade, and attaches it to the route r.
+// restoreSession restores the proxied connection from the snapshot k after a binary upgrade, and attaches it to the
+// route r.
 func (k *RelaySnapshot) restoreSession(w *Worker, about *session.Snapshot, r *Route, p Passage) {
 	y := w.newRelay()
 	y.remote, y.member, y.open, y.discardsInput = k.Client, k.Member, true, k.Refused
@@ -189,8 +190,8 @@ type upgradeRelay struct {
 // Served returns the handle that counts this connection at its backend, or nil if it is not counted.
 func (u *upgradeRelay) Served() any { return u.claim }
 
-// Snapshot returns the connection's snapshot for a binary upgrade, including its choice of backend, and reports whether the
-// new process can take it over.
+// Snapshot returns the connection's snapshot for a binary upgrade, including its choice of backend, and reports whether
+// the new process can take it over.
 func (u *upgradeRelay) Snapshot(p session.Passage) (any, bool) {
 	k := &RelaySnapshot{Client: u.remote, Member: u.member, Refused: u.discardsInput}
 	if u.claim != nil {

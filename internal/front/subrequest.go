@@ -58,7 +58,8 @@ const (
 	// maxRefusalBody is the largest body of an authentication server's rejection, in bytes, that is forwarded to the
 	// client.
 	maxRefusalBody = 256 << 10
-	// maxPooledResponse is the largest response buffer, in bytes, that a subrequest retains when it returns to the pool.
+	// maxPooledResponse is the largest response buffer, in bytes, that a subrequest retains when it returns to the
+	// pool.
 	maxPooledResponse = 4 << 10
 )
 
@@ -92,8 +93,8 @@ func (s *subrequest) send(auth *ForwardAuth, req *request) {
 	}
 	var fields []http1.Field
 	fields, p.text = about.AppendFields(p.head.Headers()[:0], p.text[:0])
-	// Posing as an HTTP/1.0 client (Minor is 0) makes the proxy decode a chunked response. It still speaks HTTP/1.1 to the
-	// server.
+	// Posing as an HTTP/1.0 client (Minor is 0) makes the proxy decode a chunked response. It still speaks HTTP/1.1 to
+	// the server.
 	p.head = http1.Request{Method: methodGet, Target: auth.Target, ContentLength: -1}
 	p.head.SetHeaders(fields)
 	p.request = session.Request{Client: req.Client, Head: &p.head, Method: methodGet, Fields: fields}

@@ -25,8 +25,8 @@ type Options struct {
 	Head http1.Limits
 	// RequestIDHeader is the name of the header in which each request gets an ID. If it is empty, no IDs are assigned.
 	RequestIDHeader string
-	// Heartbeats makes the gateway echo the heartbeat messages of kzfast's clients on WebSockets that go through an HTTP
-	// proxy service.
+	// Heartbeats makes the gateway echo the heartbeat messages of kzfast's clients on WebSockets that go through an
+	// HTTP proxy service.
 	Heartbeats bool
 	// HeadTimeout bounds the time from the first byte of a request head to its last.
 	HeadTimeout time.Duration
@@ -35,8 +35,8 @@ type Options struct {
 	// DetachTimeout is how long a WebSocket that is emulated over HTTP survives while its client has no request open to
 	// receive messages.
 	DetachTimeout time.Duration
-	// Full reports whether the gateway has no room for another session. All event loops call it. If it is nil, there is no
-	// limit.
+	// Full reports whether the gateway has no room for another session. All event loops call it. If it is nil, there is
+	// no limit.
 	Full func() bool
 	// Trusts reports whether a client's TLS certificate is still trusted. All event loops call it. If it is nil, all
 	// clients are trusted.
@@ -51,19 +51,20 @@ type Options struct {
 	// Owners finds the members that hold resumable sessions. It is nil without a cluster.
 	Owners SessionOwners
 
-	// Holding reports whether new requests on t may be delayed during a binary upgrade; see [Worker.Hold]. All event loops
-	// call it. If it is nil, none are delayed.
+	// Holding reports whether new requests on t may be delayed during a binary upgrade; see [Worker.Hold]. All event
+	// loops call it. If it is nil, none are delayed.
 	Holding func(t session.Transport) bool
 	// ResetOnExit sets whether the kernel resets the connection t, instead of closing it normally, when the process
 	// exits. It may be nil.
 	ResetOnExit func(t session.Transport, reset bool)
 	// Refused, if not nil, is called for each refused client, on the client's event loop.
 	Refused func(*Refusal)
-	// Served, if not nil, is called with the access log record of each request, on the request's event loop. It must not
-	// retain the record.
+	// Served, if not nil, is called with the access log record of each request, on the request's event loop. It must
+	// not retain the record.
 	Served func(*AccessRecord)
-	// Arrived, if not nil, is called for each client that connects to a service's own accept URI, whether it is admitted
-	// or not. It runs on the client's event loop. isRelayed says that the client has come through another member.
+	// Arrived, if not nil, is called for each client that connects to a service's own accept URI, whether it is
+	// admitted or not. It runs on the client's event loop. isRelayed says that the client has come through another
+	// member.
 	Arrived func(c Client, isRelayed bool)
 	// Logger receives the workers' log messages. If it is nil, slog.Default() is used.
 	Logger *slog.Logger
@@ -91,8 +92,8 @@ func (o *Options) setDefaults() {
 type Worker struct {
 	*session.Worker
 	Emulation *emulation.Table // Emulation holds the emulated WebSockets and event streams, which outlive their HTTP connections.
-	// MoveTo hands a connection over to the event loop with the given index. That loop's worker opens it at p, and reads a
-	// copy of prefix first. MoveTo is nil if there is only one loop.
+	// MoveTo hands a connection over to the event loop with the given index. That loop's worker opens it at p, and
+	// reads a copy of prefix first. MoveTo is nil if there is only one loop.
 	MoveTo func(t session.Transport, p *Port, loop int, prefix []byte)
 
 	options *Options

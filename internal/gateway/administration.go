@@ -211,8 +211,8 @@ func (s settings) Defaults() (list []api.Setting) {
 // Certificates implements [admin.Settings].
 func (s settings) Certificates() []api.Certificate { return s.stores.View(s.member) }
 
-// Inventory is for tests that look for leaks. It emits the metrics of g, and returns what they do not show: the usage of each
-// service's backends, and the bytes that all connections have queued.
+// Inventory is for tests that look for leaks. It emits the metrics of g, and returns what they do not show: the usage
+// of each service's backends, and the bytes that all connections have queued.
 func Inventory(g *Gateway, e metrics.Emitter) (backends map[string]upstream.Usage, queuedBytes int64) {
 	for _, source := range g.sources() {
 		source(e)

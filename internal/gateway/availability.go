@@ -15,8 +15,8 @@ import (
 	"github.com/kzfast/kzfast/internal/upstream"
 )
 
-// A serviceState is the part of a service that outlasts reloads. It is also the key of the service's other objects in the
-// registry, so these follow a service that is renamed: see [reload.FormerNames].
+// A serviceState is the part of a service that outlasts reloads. It is also the key of the service's other objects in
+// the registry, so these follow a service that is renamed: see [reload.FormerNames].
 type serviceState struct {
 	halted    atomic.Bool // An operator has stopped the service.
 	withdrawn atomic.Bool // The service is not advertised and takes no clients, because it is halted or its backends are down.

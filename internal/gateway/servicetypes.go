@@ -242,8 +242,8 @@ func makeProxy(g *Gateway, s *service) error {
 	return nil
 }
 
-// shareHTTPProxy configures a proxy service to serve the WebSockets of an http.proxy, with the same upstream pool. Without
-// kz:handover, it also takes that proxy's timeouts.
+// shareHTTPProxy configures a proxy service to serve the WebSockets of an http.proxy, with the same upstream pool.
+// Without kz:handover, it also takes that proxy's timeouts.
 func shareHTTPProxy(o *proxy.Options, httpProxy *service) {
 	p := httpProxy.conf.HTTPProxy
 	o.HTTPProxy, o.Separate = httpProxy.run.(proxy.HTTPProxy), p.SeparatesWebSockets()

@@ -34,8 +34,8 @@ import (
 type shared struct {
 	current atomic.Pointer[Gateway]
 
-	// registry has the counters and the health of all that is configured: services, backends, accept URIs, sockets, realms
-	// and the cluster. Each generation looks up its part while it is built.
+	// registry has the counters and the health of all that is configured: services, backends, accept URIs, sockets,
+	// realms and the cluster. Each generation looks up its part while it is built.
 	registry      registry.Registry
 	names         *resolver.Resolver
 	network       *hostwatch.Watcher

@@ -97,8 +97,8 @@ func (g *Gateway) restoreConnections() {
 	}
 }
 
-// finishUpgrade completes an upgrade in the new process: it restores the last components, and closes the inherited sockets that
-// are unused.
+// finishUpgrade completes an upgrade in the new process: it restores the last components, and closes the inherited
+// sockets that are unused.
 func (g *Gateway) finishUpgrade() {
 	s := g.before
 	if s == nil {

@@ -85,8 +85,8 @@ func (l *Log) findAccess(path string, json bool) *accessFile {
 	return nil
 }
 
-// AccessPipes returns the access logs that are pipes or devices, by path. Their readers may exit when they are closed, so
-// the next process has to inherit them.
+// AccessPipes returns the access logs that are pipes or devices, by path. Their readers may exit when they are closed,
+// so the next process has to inherit them.
 func (l *Log) AccessPipes() map[string]*os.File {
 	pipes := make(map[string]*os.File)
 	for _, a := range l.accessFiles() {

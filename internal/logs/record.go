@@ -20,7 +20,8 @@ type AccessLog struct {
 // NewAccessLog returns an access log that passes each line to out in one call, on the goroutine that ends the record.
 func NewAccessLog(out io.Writer, json bool) *AccessLog { return &AccessLog{out: out, json: json} }
 
-// A Record is a line of an access log under construction. Its methods add a field each, whose key must need no escaping.
+// A Record is a line of an access log under construction. Its methods add a field each, whose key must need no
+// escaping.
 type Record struct {
 	log  *AccessLog
 	line *buffers.Buffer

@@ -12,13 +12,15 @@ const (
 	minTimeouts, timeoutWindow = 8, 5 * time.Second
 	// One in sampleEvery abandoned handshakes is kept open, to measure the latency.
 	sampleEvery = 16
-	// A server counts as serving nobody after unservedTime without a success, if unservedClients have timed out meanwhile.
+	// A server counts as serving nobody after unservedTime without a success, if unservedClients have timed out
+	// meanwhile.
 	unservedTime, unservedClients = 2 * time.Second, 32
 	// A server counts as slow for everyone if the ratio of quickly served clients to timed-out clients is at most
 	// quickShare. The threshold is not zero, because a few clients get through by chance if a backlog is served in
 	// random order.
 	quickShare = 1.0 / 16
-	// Demand counts as a surge when clients time out at surgeFactor times the highest rate at which the server has served them.
+	// Demand counts as a surge when clients time out at surgeFactor times the highest rate at which the server has
+	// served them.
 	surgeFactor = 1.5
 	// minCollapse is how long most clients must keep timing out before handshakes are limited. A shorter period would
 	// also be triggered by a frozen server that has just resumed.
@@ -104,8 +106,8 @@ func (e *overloadDetector) addLatency(now time.Time, elapsed time.Duration) {
 	e.baseline = min(e.baseline, e.mean)
 }
 
-// addTimeout counts a client that has disconnected after waiting for waited. It reports whether the handshake should stay
-// open, as a sample of the server's latency.
+// addTimeout counts a client that has disconnected after waiting for waited. It reports whether the handshake should
+// stay open, as a sample of the server's latency.
 func (e *overloadDetector) addTimeout(now time.Time, waited time.Duration) (isSample bool) {
 	n := e.timeouts.add(now, timeoutWindow)
 	e.clientTimeout = movingAverage(e.clientTimeout, waited, 1/n)
@@ -127,8 +129,8 @@ func (e *overloadDetector) waitTimesAt(now time.Time) *waitHistograms {
 	return e.waitTimes
 }
 
-// isOverloaded reports whether handshakes to the server should be limited. isShedding says that clients also time out in the
-// caller's own queue. longestWait returns how long the oldest client has waited so far.
+// isOverloaded reports whether handshakes to the server should be limited. isShedding says that clients also time out
+// in the caller's own queue. longestWait returns how long the oldest client has waited so far.
 func (e *overloadDetector) isOverloaded(now time.Time, isShedding bool, longestWait func() time.Duration) bool {
 	if !e.isWasting(now) {
 		e.collapsedAt = time.Time{}
@@ -163,8 +165,8 @@ func (e *overloadDetector) hasQueue(now time.Time) bool {
 	return isFallingBehind || e.order.showsQueue(now)
 }
 
-// isSlowForAll reports whether almost no client is served quickly. That distinguishes a backlog, which delays everyone, from
-// a few slow requests.
+// isSlowForAll reports whether almost no client is served quickly. That distinguishes a backlog, which delays everyone,
+// from a few slow requests.
 func (e *overloadDetector) isSlowForAll(now time.Time) bool {
 	return e.quick.at(now, timeoutWindow) <= quickShare*e.timeouts.at(now, timeoutWindow)
 }
@@ -240,8 +242,8 @@ func (c *decayingCount) add(now time.Time, window time.Duration) float64 {
 	return c.n
 }
 
-// Detecting a FIFO backlog takes minSteps responses that come in order with growing delays, sampled at least stepInterval
-// apart.
+// Detecting a FIFO backlog takes minSteps responses that come in order with growing delays, sampled at least
+// stepInterval apart.
 const minSteps, stepInterval = 10, 200 * time.Millisecond
 
 // A queueOrder detects a first-in, first-out queue at the server that receives at least 2.5 times what it can serve.

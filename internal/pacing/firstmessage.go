@@ -38,8 +38,8 @@ func (f *FirstMessages) Unanswered(waited time.Duration) {
 	}
 }
 
-// Status returns the period in which clients kept timing out on their first message, and their estimated timeout. Both are
-// zero unless that has gone on for longer than one timeout.
+// Status returns the period in which clients kept timing out on their first message, and their estimated timeout. Both
+// are zero unless that has gone on for longer than one timeout.
 func (f *FirstMessages) Status() (Period, time.Duration) {
 	f.mu.Lock()
 	defer f.mu.Unlock()

@@ -28,8 +28,8 @@ type Handshake struct {
 	isAbandoned bool
 }
 
-// RecordResponse records the latency of the server's response to h. isAccepted is false for a rejection. A quick rejection is
-// ignored, since it says nothing about the server's capacity.
+// RecordResponse records the latency of the server's response to h. isAccepted is false for a rejection. A quick
+// rejection is ignored, since it says nothing about the server's capacity.
 func (h *Handshake) RecordResponse(isAccepted bool) {
 	s := h.limiter
 	s.mu.Lock()
@@ -58,9 +58,9 @@ func (h *Handshake) RecordResponse(isAccepted bool) {
 	}
 }
 
-// Abandon records that the client of h has disconnected, and reports whether the server connection should stay open until
-// the response. Most servers finish the work anyway, so h must keep counting against any limit. Without a limit only a
-// sample stays open, to measure the latency of a server that answers nobody in time.
+// Abandon records that the client of h has disconnected, and reports whether the server connection should stay open
+// until the response. Most servers finish the work anyway, so h must keep counting against any limit. Without a limit
+// only a sample stays open, to measure the latency of a server that answers nobody in time.
 func (h *Handshake) Abandon() (lingers bool) {
 	s := h.limiter
 	s.mu.Lock()

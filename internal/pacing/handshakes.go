@@ -12,9 +12,9 @@ import (
 )
 
 const (
-	// Even at the limit, one extra handshake is admitted periodically, in case all pending ones hang. The interval is the time
-	// that the server takes for trickleResponses responses, clamped to these bounds, so that the extra ones do not overload a
-	// very slow server.
+	// Even at the limit, one extra handshake is admitted periodically, in case all pending ones hang. The interval is
+	// the time that the server takes for trickleResponses responses, clamped to these bounds, so that the extra ones do
+	// not overload a very slow server.
 	minTrickle, maxTrickle, trickleResponses = time.Second, 8 * time.Second, 4
 	// limitHoldTime is how long the adaptive limit stays on after a client last had to wait, since other clients may
 	// still be in their reconnect backoff.
@@ -51,7 +51,8 @@ type Period struct{ Since, Until time.Time }
 // MayThrottle reports whether an overload of the server has been detected, so that new handshakes may be throttled.
 func (s *Handshakes) MayThrottle() bool { return s.isLimited.Load() }
 
-// Status returns the latest period in which clients had to wait at a limit, and the current number of unanswered handshakes.
+// Status returns the latest period in which clients had to wait at a limit, and the current number of unanswered
+// handshakes.
 func (s *Handshakes) Status() (full Period, pending int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -166,8 +167,8 @@ func (s *Handshakes) adjustLimit(now time.Time, h *Handshake) {
 	}
 }
 
-// setWeight sets how many handshakes h represents in the estimate of the server's backlog: several if it is a sample, 0 once
-// it has ended.
+// setWeight sets how many handshakes h represents in the estimate of the server's backlog: several if it is a sample, 0
+// once it has ended.
 func (s *Handshakes) setWeight(h *Handshake, weight int) {
 	s.detector.backlog.size += weight - h.weight
 	if h.began.Before(s.adaptive.began) {
@@ -178,8 +179,8 @@ func (s *Handshakes) setWeight(h *Handshake, weight int) {
 
 func (s *Handshakes) hangsAfter() time.Duration { return hangFactor*s.detector.mean + minRise }
 
-// dropHanging stops counting the handshakes that take far longer than the others. Under a fixed limit it does so only once
-// a later handshake has been answered, so that the limit still protects a frozen server.
+// dropHanging stops counting the handshakes that take far longer than the others. Under a fixed limit it does so only
+// once a later handshake has been answered, so that the limit still protects a frozen server.
 func (s *Handshakes) dropHanging(now time.Time, limit Limit) {
 	for e := s.pending.Front(); e != nil && s.detector.mean > 0; e = s.pending.Front() {
 		h := e.Value.(*Handshake)
@@ -255,8 +256,8 @@ type HandshakesSnapshot struct {
 	PeakPerHour int64         // the highest rate at which the server has served clients
 }
 
-// Snapshot saves the server's measured latency and peak rate for a binary upgrade. It reports false if no handshake was ever
-// accepted.
+// Snapshot saves the server's measured latency and peak rate for a binary upgrade. It reports false if no handshake was
+// ever accepted.
 func (s *Handshakes) Snapshot() (HandshakesSnapshot, bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -13,8 +13,8 @@ const (
 	histogramWindow, minWeight = 20 * time.Second, 0.05
 )
 
-// waitHistograms holds two histograms of recent wait times: one for clients that were served, and one for clients that timed
-// out. The zero value is ready to use.
+// waitHistograms holds two histograms of recent wait times: one for clients that were served, and one for clients that
+// timed out. The zero value is ready to use.
 type waitHistograms struct {
 	served, timedOut [numBuckets]float32
 	decayedAt        time.Time
@@ -40,11 +40,12 @@ func (o *waitHistograms) decay(now time.Time) {
 
 func (o *waitHistograms) addTimedOut(wait time.Duration) { o.timedOut[bucketOf(wait)]++ }
 
-// addServed records a client that was served after wait. It uses the next lower bucket, so that timer jitter does not make
-// the client seem to have a longer timeout than those that left.
+// addServed records a client that was served after wait. It uses the next lower bucket, so that timer jitter does not
+// make the client seem to have a longer timeout than those that left.
 func (o *waitHistograms) addServed(wait time.Duration) { o.served[max(bucketOf(wait)-1, 0)]++ }
 
-// waitingPaysOff reports whether waiting longer pays off: above some wait time, more clients were served than timed out.
+// waitingPaysOff reports whether waiting longer pays off: above some wait time, more clients were served than timed
+// out.
 func (o *waitHistograms) waitingPaysOff() bool {
 	var surplus float32
 	for i := numBuckets - 1; i >= 0 && surplus < minWeight; i-- {

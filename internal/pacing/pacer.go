@@ -22,12 +22,13 @@ import (
 )
 
 const (
-	// holdTime is how long connects stay throttled after the listen queue last overflowed, or a client last had to wait.
+	// holdTime is how long connects stay throttled after the listen queue last overflowed, or a client last had to
+	// wait.
 	holdTime = 5 * time.Second
 
-	// overflowDropRate is the drop rate above which the cause is taken to be a full listen queue rather than packet loss.
-	// The drop rate is a moving average in which each connect has the weight dropWeight, so three drops in a row exceed
-	// the threshold.
+	// overflowDropRate is the drop rate above which the cause is taken to be a full listen queue rather than packet
+	// loss. The drop rate is a moving average in which each connect has the weight dropWeight, so three drops in a row
+	// exceed the threshold.
 	overflowDropRate, dropWeight = 0.3, 1.0 / 8
 
 	// A connect counts as dropped if it is not acknowledged within two round trips plus minAckTimeout. The margin is
@@ -81,8 +82,8 @@ type Pacer struct {
 // A Status describes the overflows of a server's listen queue, for operators.
 type Status struct {
 	Drops uint64 // connections that the server has dropped, in total
-	// Period is the latest span in which the server dropped some connections and accepted others. That excludes a host that is
-	// down.
+	// Period is the latest span in which the server dropped some connections and accepted others. That excludes a host
+	// that is down.
 	Period
 }
 
@@ -108,8 +109,8 @@ func (p *Pacer) IsStalled() bool {
 	return !p.stalledSince.IsZero() && time.Since(p.stalledSince) >= rttProbeTime
 }
 
-// IsFull reports whether the limit on concurrent connects is reached. If so, [Queue.OnRoom] is called once there is room
-// again.
+// IsFull reports whether the limit on concurrent connects is reached. If so, [Queue.OnRoom] is called once there is
+// room again.
 func (p *Pacer) IsFull() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -139,8 +140,8 @@ func (p *Pacer) isPacing(now time.Time) bool {
 	return !p.until.IsZero()
 }
 
-// Reserve claims one of the allowed concurrent connects, and reports false if all are in use. After true, the caller must
-// use the reservation with [Pacer.Begin] or free it with [Pacer.Cancel].
+// Reserve claims one of the allowed concurrent connects, and reports false if all are in use. After true, the caller
+// must use the reservation with [Pacer.Begin] or free it with [Pacer.Cancel].
 func (p *Pacer) Reserve() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -236,8 +237,8 @@ func (p *Pacer) noteAcknowledged(now time.Time, rtt, connectTime time.Duration) 
 	p.window.add(now, p.rtt, connectTime)
 }
 
-// noteLoss counts an unacknowledged connection, and reports whether the drop rate indicates a full listen queue rather than
-// packet loss.
+// noteLoss counts an unacknowledged connection, and reports whether the drop rate indicates a full listen queue rather
+// than packet loss.
 func (p *Pacer) noteLoss() bool {
 	p.dropRate += dropWeight * (1 - p.dropRate)
 	return p.dropRate > overflowDropRate
@@ -291,8 +292,8 @@ type window struct {
 const (
 	// minPeriod is the shortest time constant for the exponential decay of window.connectSeconds.
 	minPeriod = 50 * time.Millisecond
-	// The connect limit is the measured concurrency times a gain, which falls from maxGain to minGain as the drop rate rises to
-	// minGainDropRate.
+	// The connect limit is the measured concurrency times a gain, which falls from maxGain to minGain as the drop rate
+	// rises to minGainDropRate.
 	maxGain, minGain, minGainDropRate = 3, 1.25, 0.15
 )
 

@@ -27,8 +27,8 @@ func (p *Patience) GiveUp(waited time.Duration) {
 	}
 }
 
-// ServesNewest reports whether the newest client goes first in a queue whose oldest has waited for delay. A nil Patience
-// assumes that clients give up.
+// ServesNewest reports whether the newest client goes first in a queue whose oldest has waited for delay. A nil
+// Patience assumes that clients give up.
 func (p *Patience) ServesNewest(delay time.Duration) bool {
 	return p.ServesNewestFor(delay, impatientFor)
 }

@@ -9,8 +9,8 @@ import (
 //
 // A first-in first-out queue collapses under overload: it grows until each client is served just as it gives up, and
 // then all the work is wasted. The queues of this package are first-in first-out while they are short, and serve the
-// newest client first once the oldest has waited for [MaxQueueDelay]. The excess then waits until it leaves or times out,
-// and the others are served at once. With a [Patience], the order changes only while clients give up.
+// newest client first once the oldest has waited for [MaxQueueDelay]. The excess then waits until it leaves or times
+// out, and the others are served at once. With a [Patience], the order changes only while clients give up.
 
 // MaxQueueDelay is the wait of the oldest client at which a queue counts as overloaded, and may serve the newest client
 // first.

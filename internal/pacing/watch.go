@@ -22,8 +22,8 @@ const (
 	// rttProbeTime is how long a connect is kept open to measure the round trip. It ends just before the kernel would
 	// retransmit the SYN.
 	rttProbeTime = 900 * time.Millisecond
-	// maxRepeats caps how often a client's first bytes are resent on a new connection. A broken path may pass SYNs but never
-	// data.
+	// maxRepeats caps how often a client's first bytes are resent on a new connection. A broken path may pass SYNs but
+	// never data.
 	maxRepeats = 3
 	// finalAttemptTime is the last part of the connect timeout, in which a dial is no longer aborted and retried. A
 	// host that accepts no connections therefore causes an ordinary timeout.
@@ -39,8 +39,8 @@ const (
 	maxHold    = 5 * time.Second
 )
 
-// A DroppedError reports that the server's full listen queue has dropped a connection. The client should wait and redial
-// rather than fail.
+// A DroppedError reports that the server's full listen queue has dropped a connection. The client should wait and
+// redial rather than fail.
 type DroppedError struct {
 	Dialed       time.Time
 	WasConnected bool // the TCP handshake succeeded, but the first data was dropped
@@ -49,8 +49,8 @@ type DroppedError struct {
 // Error returns a fixed message that names the listen queue as the cause.
 func (*DroppedError) Error() string { return "the server's listen queue has dropped the connection" }
 
-// A Ticket is the permit for one dial under a [Pacer]'s limit on concurrent connects. The zero value is for a dial without a
-// limit.
+// A Ticket is the permit for one dial under a [Pacer]'s limit on concurrent connects. The zero value is for a dial
+// without a limit.
 type Ticket struct {
 	pacer      *Pacer
 	reservedAt time.Time // when the dial was reserved with Pacer.Reserve; zero if it was not
@@ -90,8 +90,8 @@ func (t Ticket) Cancel() {
 	}
 }
 
-// IsQueued reports whether the ticket's connection, dialed age ago, seems to be waiting in the listen queue of a server that
-// is still answering earlier ones. It is false for the zero Ticket.
+// IsQueued reports whether the ticket's connection, dialed age ago, seems to be waiting in the listen queue of a server
+// that is still answering earlier ones. It is false for the zero Ticket.
 func (t Ticket) IsQueued(age time.Duration) bool {
 	p := cmp.Or(t.pacer, t.observed)
 	return p != nil && p.IsQueued(age)
@@ -101,8 +101,8 @@ func (t Ticket) IsQueued(age time.Duration) bool {
 // [Ticket.IsQueued].
 func (p *Pacer) Observe() Ticket { return Ticket{observed: p} }
 
-// A Watch monitors the TCP state of one dial, to detect whether the server's listen queue has dropped it. It belongs to one
-// goroutine.
+// A Watch monitors the TCP state of one dial, to detect whether the server's listen queue has dropped it. It belongs to
+// one goroutine.
 type Watch struct {
 	pacer        *Pacer        // nil once the monitoring has ended
 	countedSince time.Time     // when the dial began to count against the limit on concurrent connects
@@ -116,8 +116,8 @@ type Watch struct {
 	mayRepeat, isOverdue, wasConnected, isBlocker, isRTTProbe bool
 }
 
-// Watch starts monitoring the ticket's dial for a drop by the server's listen queue. timeout is the connect timeout, or 0
-// for none.
+// Watch starts monitoring the ticket's dial for a drop by the server's listen queue. timeout is the connect timeout, or
+// 0 for none.
 func (t Ticket) Watch(timeout time.Duration) Watch {
 	if t.pacer == nil {
 		return Watch{}
@@ -139,15 +139,15 @@ func (t Ticket) Watch(timeout time.Duration) Watch {
 // IsActive reports whether the dial is still being monitored, so that the caller must call [Watch.Check] again.
 func (w *Watch) IsActive() bool { return w.pacer != nil }
 
-// IsPaced reports whether the dial began while connects were throttled. If so, call Check as soon as it connects, to let the
-// next one start.
+// IsPaced reports whether the dial began while connects were throttled. If so, call Check as soon as it connects, to
+// let the next one start.
 func (w *Watch) IsPaced() bool { return w.isPaced }
 
 // Age returns the time since the dial.
 func (w *Watch) Age() time.Duration { return time.Since(w.began) }
 
-// MayRepeat reports whether the client has retries left for resending its first bytes on a new connection, should the server
-// drop them.
+// MayRepeat reports whether the client has retries left for resending its first bytes on a new connection, should the
+// server drop them.
 func (w *Watch) MayRepeat() bool { return w.mayRepeat }
 
 // FirstCheckDelay returns how long after the dial the caller should first pass the socket's TCP state to [Watch.Check].
@@ -171,12 +171,12 @@ type State struct {
 	Repeatable bool
 }
 
-// Check decides from the TCP state s whether the server has dropped the connection. If it returns a [*DroppedError], the
-// caller must reset the connection. Otherwise, as long as w is active, it must check again after next.
+// Check decides from the TCP state s whether the server has dropped the connection. If it returns a [*DroppedError],
+// the caller must reset the connection. Otherwise, as long as w is active, it must check again after next.
 //
-// The decision rests on the kernel's state, so a late check cannot abort a good connection. Sent bytes count as dropped only
-// after a retransmission, since a server may delay its first ACK, but not its second. Bytes that are unsafe to resend are
-// left to TCP.
+// The decision rests on the kernel's state, so a late check cannot abort a good connection. Sent bytes count as dropped
+// only after a retransmission, since a server may delay its first ACK, but not its second. Bytes that are unsafe to
+// resend are left to TCP.
 func (w *Watch) Check(s State) (next time.Duration, err error) {
 	p, now := w.pacer, time.Now()
 	p.mu.Lock()
@@ -219,11 +219,12 @@ func (w *Watch) Check(s State) (next time.Duration, err error) {
 	return next, nil
 }
 
-// CheckResent decides whether to use a connection that was established by a retransmitted SYN, and has sent nothing yet. If
-// it returns a [*DroppedError], the caller must reset the connection.
+// CheckResent decides whether to use a connection that was established by a retransmitted SYN, and has sent nothing
+// yet. If it returns a [*DroppedError], the caller must reset the connection.
 //
-// Such a connection is unreliable while the listen queue overflows. The kernel retransmits a burst of SYNs together, and the
-// server acknowledges all even if it has room for only one. The first bytes on the others would be dropped or reset.
+// Such a connection is unreliable while the listen queue overflows. The kernel retransmits a burst of SYNs together,
+// and the server acknowledges all even if it has room for only one. The first bytes on the others would be dropped or
+// reset.
 func (w *Watch) CheckResent() error {
 	p, now := w.pacer, time.Now()
 	p.mu.Lock()
@@ -313,8 +314,8 @@ func waitFor(ackTimeout, elapsed time.Duration) (next time.Duration, hasPassed b
 }
 
 // Rejected records a connect that failed at once because the listen queue is full, as on a Unix socket. It counts as in
-// progress for a moment longer, to delay the next client. Rejected returns a [*DroppedError], or nil if the client has used
-// up its connect timeout.
+// progress for a moment longer, to delay the next client. Rejected returns a [*DroppedError], or nil if the client has
+// used up its connect timeout.
 func (w *Watch) Rejected() error {
 	p, now := w.pacer, time.Now()
 	p.mu.Lock()
@@ -332,8 +333,8 @@ func (w *Watch) Rejected() error {
 	return &DroppedError{Dialed: w.began}
 }
 
-// Cancel stops monitoring a connection that has closed or failed, without counting it as dropped. It does nothing if w is
-// inactive.
+// Cancel stops monitoring a connection that has closed or failed, without counting it as dropped. It does nothing if w
+// is inactive.
 func (w *Watch) Cancel() {
 	if p := w.pacer; p != nil {
 		p.mu.Lock()

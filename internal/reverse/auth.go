@@ -99,7 +99,8 @@ func (n *OuterName) authorize(p *Peer, keys []Key) Refusal {
 	return NotListed
 }
 
-// explain returns the message for the operators of both gateways. For an unknown name it suggests the closest candidate.
+// explain returns the message for the operators of both gateways. For an unknown name it suggests the closest
+// candidate.
 func (r Refusal) explain(name string, candidates []string) string {
 	switch r {
 	case NoCertificate:

@@ -46,7 +46,8 @@ type outerGateway struct {
 	links     []*linkRef
 }
 
-// A linkRef is the connector's record of an [innerLink], which lives on another loop. That loop reads only id and shard.
+// A linkRef is the connector's record of an [innerLink], which lives on another loop. That loop reads only id and
+// shard.
 type linkRef struct {
 	id        string
 	shard     *innerShard
@@ -89,7 +90,8 @@ func (g *outerGateway) closeSurplusLinks() {
 	}
 }
 
-// refresh runs on each tick. It updates the endpoints from DNS and the member list, and drops those that are not in use.
+// refresh runs on each tick. It updates the endpoints from DNS and the member list, and drops those that are not in
+// use.
 func (c *connector) refresh() {
 	for _, e := range c.endpoints {
 		e.resolved = false

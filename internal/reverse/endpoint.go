@@ -108,7 +108,8 @@ func (e *endpointState) dialsDue(d demand, maxBackoff time.Duration) int {
 	return min(n, maxDialing-len(e.dialing))
 }
 
-// park keeps an unneeded connection open for a while, so that a least-connections balancer sends the next one elsewhere.
+// park keeps an unneeded connection open for a while, so that a least-connections balancer sends the next one
+// elsewhere.
 func (e *endpointState) park(h *innerHandshake) {
 	e.failures, e.misses, e.parked = 0, e.misses+1, append(e.parked, h)
 	h.conn.SetTimeout(handshakeTimeout / 2)

@@ -6,8 +6,8 @@ import (
 	"fmt"
 )
 
-// A frame is the unit of a link: one byte of type, three of payload length, four of stream ID, and the payload. Receivers
-// skip unknown types and unknown JSON fields.
+// A frame is the unit of a link: one byte of type, three of payload length, four of stream ID, and the payload.
+// Receivers skip unknown types and unknown JSON fields.
 type frame struct {
 	typ     frameType
 	stream  uint32

@@ -25,16 +25,16 @@ type InnerOptions struct {
 	Inactivity    time.Duration // how long the peer of a dedicated tunnel may be silent; see [OuterOptions]
 	Log           *slog.Logger
 
-	// Resolve returns the addresses to dial for a host:port, and whether the first lookup is still pending. It is called
-	// on a loop and must not block.
+	// Resolve returns the addresses to dial for a host:port, and whether the first lookup is still pending. It is
+	// called on a loop and must not block.
 	Resolve func(address string) (addrs []netip.AddrPort, pending bool)
 	// Dial connects to e on the loop l, like the Dial method of [session.Loop]. Once connected, the transport must be a
 	// [Socket], or have a Socket method that returns one.
 	Dial func(l *engine.Loop, e Endpoint, open func(session.Transport) session.Handler)
 }
 
-// An Inner keeps tunnels open to all outer gateways of a rendezvous, and serves the clients that arrive through them. Its
-// methods are safe for any goroutine unless they say otherwise.
+// An Inner keeps tunnels open to all outer gateways of a rendezvous, and serves the clients that arrive through them.
+// Its methods are safe for any goroutine unless they say otherwise.
 type Inner struct {
 	opts      InnerOptions
 	log       logger

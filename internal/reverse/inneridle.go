@@ -9,8 +9,8 @@ import (
 	"github.com/kzfast/kzfast/internal/upstream/outage"
 )
 
-// An innerIdleConn has sent a SOCKS BIND and awaits two replies: the first confirms the name, and the second announces a
-// client and turns the connection into a [dedicatedTunnel].
+// An innerIdleConn has sent a SOCKS BIND and awaits two replies: the first confirms the name, and the second announces
+// a client and turns the connection into a [dedicatedTunnel].
 type innerIdleConn struct {
 	pinger
 	stepReader

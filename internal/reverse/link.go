@@ -72,8 +72,8 @@ const (
 	suspectTicks = 5                     // ticks of silence after which the connection is presumed dead
 	burstGap     = 50 * time.Microsecond // the longest gap between the frames of a burst
 	ackThreshold = 128 << 10             // received bytes that are acknowledged without waiting for a tick
-	// Streams block while maxUnacked bytes are unacknowledged. Control frames cannot wait, so the link is closed if they
-	// grow the replay buffer to four times that.
+	// Streams block while maxUnacked bytes are unacknowledged. Control frames cannot wait, so the link is closed if
+	// they grow the replay buffer to four times that.
 	maxUnacked    = 16 << 20
 	maxIdleBuffer = 256 << 10 // capacity that an empty replay buffer retains
 )
@@ -87,7 +87,8 @@ var (
 	errTunnelLost = fmt.Errorf("its tunnel is lost: %w", syscall.ECONNRESET)
 )
 
-// A replayBuffer holds the reliable frames that the peer has not acknowledged. Offsets count from the start of the link.
+// A replayBuffer holds the reliable frames that the peer has not acknowledged. Offsets count from the start of the
+// link.
 type replayBuffer struct {
 	buf    []byte // buf[head:] is unacknowledged
 	head   int

@@ -13,7 +13,8 @@ const (
 	maxCandidates = 1000 // the most names searched for a "closest match" hint; later names in a request get fewer
 )
 
-// applyBind authorizes the last bind request, replies to it, and resets the streams of names that the peer may not bind.
+// applyBind authorizes the last bind request, replies to it, and resets the streams of names that the peer may not
+// bind.
 func (k *outerLink) applyBind(logNew bool) error {
 	if k.lastBind == nil {
 		return nil

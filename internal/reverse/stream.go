@@ -162,8 +162,8 @@ func (s *stream) tuneWindow() {
 	s.epochStart, s.epochBytes = s.link.ticks, 0
 }
 
-// An rttEstimator measures the round-trip time of a connection by timing one frame at a time until its ack. It keeps the
-// minimum: an average would include the queues that large windows cause, and so make the windows grow further.
+// An rttEstimator measures the round-trip time of a connection by timing one frame at a time until its ack. It keeps
+// the minimum: an average would include the queues that large windows cause, and so make the windows grow further.
 type rttEstimator struct {
 	min    uint32 // in ticks, rounded up; 0 before the first sample
 	offset uint64 // the end of the frame being timed; 0 if none is

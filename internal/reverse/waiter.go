@@ -13,8 +13,8 @@ import (
 // A waiter is a client of the outer gateway that no inner gateway has accepted yet. It is either queued or offered to
 // one tunnel, and meanwhile the [engine.Carrier] of the connecting conn that its service has dialed.
 //
-// What the service wrote right after dialing, such as a WebSocket handshake, is early data: it goes out with every offer
-// and must be safe to repeat. Later writes wait until the client is accepted, so they arrive only once.
+// What the service wrote right after dialing, such as a WebSocket handshake, is early data: it goes out with every
+// offer and must be safe to repeat. Later writes wait until the client is accepted, so they arrive only once.
 type waiter struct {
 	shard   *outerShard
 	name    *OuterName

@@ -16,11 +16,11 @@ type Dialed interface {
 	Cause() error
 	// WasReached reports whether the backend accepted the connection, even if the handshake then failed.
 	WasReached() bool
-	// IsUnconfirmed reports whether the connection is closing, and the backend may not yet have processed all that it was
-	// sent.
+	// IsUnconfirmed reports whether the connection is closing, and the backend may not yet have processed all that it
+	// was sent.
 	IsUnconfirmed() bool
-	// Rehome makes recv receive all further events of the connection. d and to are the options and the address for future
-	// dials to the same backend. d is nil if the backend is no longer configured.
+	// Rehome makes recv receive all further events of the connection. d and to are the options and the address for
+	// future dials to the same backend. d is nil if the backend is no longer configured.
 	Rehome(recv Receiver, d *Dialing, to DialInfo)
 }
 

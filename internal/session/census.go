@@ -7,8 +7,8 @@ import (
 
 // This file tells a graceful shutdown which sessions are left. Its functions must not be called on a loop.
 
-// RoutesWithReconnectingClients returns the current routes that have a session spanning several connections. The client of
-// such a session may need a new connection to receive its last messages and its close.
+// RoutesWithReconnectingClients returns the current routes that have a session spanning several connections. The client
+// of such a session may need a new connection to receive its last messages and its close.
 func RoutesWithReconnectingClients(ctx context.Context, workers []*Worker) (map[*Route]bool, error) {
 	counts, err := countBy(ctx, workers, func(c Session) (*Route, bool) {
 		kind := c.Kind()

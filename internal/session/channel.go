@@ -13,7 +13,8 @@ type Channel interface {
 	SendFrame(f *wsproto.Frame)
 	// SendShared sends m, a batch of messages that is broadcast to many channels.
 	SendShared(m *Shared)
-	// Congested reports whether the send queue is above its high-water mark. Receiver.Drained is called when it has room again.
+	// Congested reports whether the send queue is above its high-water mark. Receiver.Drained is called when it has
+	// room again.
 	Congested() bool
 	// SetHighWater sets the number of queued bytes above which Congested reports true. Zero selects the engine's
 	// default.
@@ -26,8 +27,8 @@ type Channel interface {
 	// messages are still delivered until it closes too, which Receiver.Closed reports. CloseWrite returns false if the
 	// direction is already closing.
 	CloseWrite(code wsproto.Code, reason string) bool
-	// Confirm completes a close that the peer began and a [Pair] forwarded. This tells the peer that all its messages were
-	// delivered. reason is the close reason that the peer sent.
+	// Confirm completes a close that the peer began and a [Pair] forwarded. This tells the peer that all its messages
+	// were delivered. reason is the close reason that the peer sent.
 	Confirm(reason string)
 	// Abort closes the session at once, and drops the queued data.
 	Abort()
@@ -78,6 +79,7 @@ func (Terminal) Snapshot(Passage) (any, bool) { return nil, false }
 
 // A Service accepts the sessions of one or more accept URIs.
 type Service interface {
-	// Open starts serving a new session, and may send on ch at once. To refuse the client, it closes ch and returns nil.
+	// Open starts serving a new session, and may send on ch at once. To refuse the client, it closes ch and returns
+	// nil.
 	Open(ch Channel, o *Request) Receiver
 }

@@ -43,8 +43,8 @@ func (e *Entry) ReleaseLimits() {
 	}
 }
 
-// CountAsClosing marks the session as closing in the per-client connection limits, so that the client can reconnect while
-// its Close frame awaits an answer.
+// CountAsClosing marks the session as closing in the per-client connection limits, so that the client can reconnect
+// while its Close frame awaits an answer.
 func (e *Entry) CountAsClosing() {
 	if c, ok := e.Worker().limits.claims[e]; ok {
 		c.MarkClosing()
@@ -93,8 +93,8 @@ func (e *Entry) Meter() *clientlimit.Meter {
 	return m
 }
 
-// traffic returns the strictest rate limits among all routes that apply to the session, and the first of those routes that
-// has a limit. Both results are nil if there is no limit.
+// traffic returns the strictest rate limits among all routes that apply to the session, and the first of those routes
+// that has a limit. Both results are nil if there is no limit.
 func (e *Entry) traffic() (limits *clientlimit.Traffic, by *Route) {
 	add := func(r *Route) {
 		switch l := r.Options.Clients; {

@@ -13,8 +13,8 @@ import "time"
 // timeout.
 
 const (
-	// MaxReadTime caps the extra wait for a peer's Close frame after the close timeout, if the peer is silent or the other
-	// side no longer awaits it.
+	// MaxReadTime caps the extra wait for a peer's Close frame after the close timeout, if the peer is silent or the
+	// other side no longer awaits it.
 	MaxReadTime = 30 * time.Second
 	// MaxHeldTime caps how long backpressure and a peer's replies may extend the close timeout. Without it, a peer
 	// could delay the close forever.
@@ -24,8 +24,8 @@ const (
 	MaxBytesInFlight = 16 << 20
 
 	checksPerCloseTimeout = 5
-	// earlyAnswerTime is the longest interval between checks of a closing peer that was sent no message. Such a peer has
-	// no delivery to confirm, so the gateway soon answers the close in its place.
+	// earlyAnswerTime is the longest interval between checks of a closing peer that was sent no message. Such a peer
+	// has no delivery to confirm, so the gateway soon answers the close in its place.
 	earlyAnswerTime = 500 * time.Millisecond
 )
 
@@ -134,8 +134,8 @@ func (c *CloseClock) Heard(w *Worker) { c.heard = w.Ticks() }
 // Paused records that reading from the peer was paused, since the pause may be over by the next check.
 func (c *CloseClock) Paused() { c.wasPaused = true }
 
-// NoteGatewayProgress records that the peer, another gateway, is still waiting for its own peer. That counts as progress, because
-// the other gateway enforces a timeout itself.
+// NoteGatewayProgress records that the peer, another gateway, is still waiting for its own peer. That counts as
+// progress, because the other gateway enforces a timeout itself.
 func (c *CloseClock) NoteGatewayProgress() { c.hasReported = true }
 
 // Check reports whether the wait for the Close frame of p has timed out. If it has not, and the other side of the
@@ -188,8 +188,8 @@ func (c *CloseClock) isHeld(now uint32, p *ClosingPeer) bool {
 	return c.wasReceiving || wasReceiving || isHeldByPause
 }
 
-// bytesSinceStart returns how many bytes the peer has sent since the close began. The underlying counter can decrease if
-// it included a partial message.
+// bytesSinceStart returns how many bytes the peer has sent since the close began. The underlying counter can decrease
+// if it included a partial message.
 func (c *CloseClock) bytesSinceStart(p *ClosingPeer) uint64 {
 	return p.Received.Bytes - min(c.first.Bytes, p.Received.Bytes)
 }
@@ -221,7 +221,8 @@ func (c *CloseClock) hasExpired(w *Worker, p *ClosingPeer, isAwaited bool) bool 
 	return isSilent && beyondTimeout(c.advanced) >= MaxReadTime
 }
 
-// extraTime returns how long to wait for the peer's Close frame beyond the close timeout while the peer shows no progress.
+// extraTime returns how long to wait for the peer's Close frame beyond the close timeout while the peer shows no
+// progress.
 func (c *CloseClock) extraTime(p *ClosingPeer, isAwaited, isSilent bool) time.Duration {
 	switch {
 	case p.IsInFrame:

@@ -9,8 +9,8 @@ import (
 	"github.com/kzfast/kzfast/internal/transport"
 )
 
-// A datagramStream carries datagrams over a stream, each with a two-byte length prefix. It is the transport of a [Stream] and
-// the handler of the underlying transport.
+// A datagramStream carries datagrams over a stream, each with a two-byte length prefix. It is the transport of a
+// [Stream] and the handler of the underlying transport.
 type datagramStream struct {
 	transport.Filter
 	Handler

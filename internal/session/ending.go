@@ -105,8 +105,8 @@ func MarkIncomplete(ch Channel) {
 	}
 }
 
-// EndedBy records which party ends the session and with what error, unless it is ending already. err is nil for an orderly
-// close. The caller must still call [Entry.Ends], which sets the reason for the metrics.
+// EndedBy records which party ends the session and with what error, unless it is ending already. err is nil for an
+// orderly close. The caller must still call [Entry.Ends], which sets the reason for the metrics.
 func (e *Entry) EndedBy(who Party, err error) {
 	if err != nil && e.Tally.Carrier != Requests && e.Worker().endBy(err) == BySlowness {
 		// Whichever side was too slow, the messages queued for it are lost.
@@ -126,8 +126,8 @@ func (e *Entry) EndedBy(who Party, err error) {
 	e.Note(n)
 }
 
-// BackendEnded records that the backend has ended the session of client, which is a [Channel], a loophttp.RequestContext or
-// nil.
+// BackendEnded records that the backend has ended the session of client, which is a [Channel], a
+// loophttp.RequestContext or nil.
 func BackendEnded(client any, err error) {
 	if c, ok := client.(interface{ EndedBy(Party, error) }); ok {
 		c.EndedBy(Backend, err)
@@ -223,8 +223,8 @@ func WaitedForFirstReply(client any) time.Duration {
 // MaxLoginLifetime caps the lifetime of a login, because a token may expire later than a loop's timer can represent.
 const MaxLoginLifetime = 365 * 24 * time.Hour
 
-// SessionLifetime returns how long a session may last: until its login expires, but not longer than timeout, which is the
-// session-timeout of its realm. Zero values stand for no limit.
+// SessionLifetime returns how long a session may last: until its login expires, but not longer than timeout, which is
+// the session-timeout of its realm. Zero values stand for no limit.
 func SessionLifetime(timeout time.Duration, expires time.Time) time.Duration {
 	if expires.IsZero() {
 		return timeout

@@ -10,8 +10,8 @@ import (
 	"github.com/kzfast/kzfast/wsproto"
 )
 
-// A quota counts how many more clients are to be disconnected or asked to reconnect. All event loops share the counter, so
-// the total does not depend on how clients are spread over the loops. It is safe for any goroutine.
+// A quota counts how many more clients are to be disconnected or asked to reconnect. All event loops share the counter,
+// so the total does not depend on how clients are spread over the loops. It is safe for any goroutine.
 type quota struct{ left atomic.Int64 }
 
 func newQuota(n int) *quota {
@@ -20,8 +20,8 @@ func newQuota(n int) *quota {
 	return q
 }
 
-// spend calls leave to shed one client, unless the quota is used up. If leave succeeds, spend deducts one from the quota
-// and reports true.
+// spend calls leave to shed one client, unless the quota is used up. If leave succeeds, spend deducts one from the
+// quota and reports true.
 func (q *quota) spend(leave func() bool) bool {
 	remaining := q.left.Add(-1)
 	hasLeft := remaining >= 0 && leave()
@@ -33,8 +33,8 @@ func (q *quota) spend(leave func() bool) bool {
 
 func (q *quota) isSpent() bool { return q.left.Load() <= 0 }
 
-// postWithQuota posts job to every worker's loop, with a shared quota of n clients. The order is random, because the first worker
-// may use up the quota.
+// postWithQuota posts job to every worker's loop, with a shared quota of n clients. The order is random, because the
+// first worker may use up the quota.
 func postWithQuota(workers []*Worker, n int, job func(*Worker, *quota)) {
 	if n <= 0 {
 		return

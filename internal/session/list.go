@@ -55,8 +55,8 @@ func (l *list) remove(e *Entry, o *origins) {
 	o.set(int32(l.n), 0)
 }
 
-// Replace puts the session successor into the worker's list instead of c, and transfers the ID, counters, user and limits
-// of c to it.
+// Replace puts the session successor into the worker's list instead of c, and transfers the ID, counters, user and
+// limits of c to it.
 func (w *Worker) Replace(c, successor Session) {
 	from, to := c.entry(), successor.entry()
 	*to = *from

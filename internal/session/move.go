@@ -54,8 +54,8 @@ func (w *Worker) moveSome(q *quota, match func(Session) bool, done func()) {
 	}, done)
 }
 
-// askToMove tells the client of e to open a new connection and close its current one. It reports false if the request cannot be
-// sent now.
+// askToMove tells the client of e to open a new connection and close its current one. It reports false if the request
+// cannot be sent now.
 func (w *Worker) askToMove(e *Entry) bool {
 	c := *w.sessions.at(int(e.index))
 	wasSent := c.SendSignal(append([]byte("\uf0ffM"), w.moveTokens[e]...))

@@ -29,9 +29,9 @@ const (
 	pathSlots = 16
 )
 
-// CompressionOffers records how one backend has answered offers of permessage-deflate. It is safe for any goroutine, and
-// its zero value allows every offer. A nil pointer records nothing. Its methods take the target of a request, and ignore
-// the query.
+// CompressionOffers records how one backend has answered offers of permessage-deflate. It is safe for any goroutine,
+// and its zero value allows every offer. A nil pointer records nothing. Its methods take the target of a request, and
+// ignore the query.
 type CompressionOffers struct {
 	// OnPause, if not nil, is called with the reason when compression offers are paused, at most once a minute.
 	OnPause func(reason string)

@@ -52,8 +52,8 @@ func (l Workload) minus(m Workload) Workload {
 	return Workload{max(l.Reading-m.Reading, 0), max(l.Handling-m.Handling, 0)}
 }
 
-// EstimateProcessingTime estimates how long a very slow client or backend needs to read and handle the bytes and messages counted in
-// v.
+// EstimateProcessingTime estimates how long a very slow client or backend needs to read and handle the bytes and
+// messages counted in v.
 func (s Side) EstimateProcessingTime(v Volume) Workload {
 	reading, handling := s.seconds(v)
 	return Workload{cappedWorkload(reading), cappedWorkload(handling)}
@@ -73,8 +73,8 @@ func (o *Output) Volume() Volume { return Volume{o.bytes.count(), o.messages.cou
 // IsEmpty reports whether the peer has not been sent any message.
 func (o *Output) IsEmpty() bool { return o.messages.count() == 0 }
 
-// Add counts the bytes and messages of v as sent, and extends the estimated time that the peer needs to process them. To
-// stay cheap, it reads the clock only when that estimate grows by a whole second.
+// Add counts the bytes and messages of v as sent, and extends the estimated time that the peer needs to process them.
+// To stay cheap, it reads the clock only when that estimate grows by a whole second.
 func (o *Output) Add(w *Worker, to Side, v Volume) {
 	o.bytes.add(v.Bytes)
 	o.messages.add(v.Messages)
@@ -109,8 +109,8 @@ func (o *Output) Done(w *Worker, to Side) Workload {
 	return to.EstimateProcessingTime(o.Volume()).minus(o.Workload(w, to))
 }
 
-// Restore rebuilds o after a binary upgrade from v, the totals sent, and done, the part of the peer's estimated processing
-// time that had elapsed.
+// Restore rebuilds o after a binary upgrade from v, the totals sent, and done, the part of the peer's estimated
+// processing time that had elapsed.
 func (o *Output) Restore(w *Worker, to Side, v Volume, done Workload) {
 	*o = Output{}
 	o.bytes.add(v.Bytes)
@@ -120,9 +120,9 @@ func (o *Output) Restore(w *Worker, to Side, v Volume, done Workload) {
 	o.messages.setLeft(now, uint64(left.Handling/time.Second))
 }
 
-// A meter packs two values. The upper 48 bits count the bytes or messages sent to a peer. The lower 16 hold the time, in
-// seconds, by which a very slow peer will have processed them. The time wraps after 18 hours, so a long-idle peer can seem
-// busy again, which only prolongs a timeout.
+// A meter packs two values. The upper 48 bits count the bytes or messages sent to a peer. The lower 16 hold the time,
+// in seconds, by which a very slow peer will have processed them. The time wraps after 18 hours, so a long-idle peer
+// can seem busy again, which only prolongs a timeout.
 type meter uint64
 
 const meterSecondBits = 16
@@ -152,8 +152,8 @@ func byteTime(n uint64) time.Duration {
 	return time.Duration(min(n, math.MaxUint32)) * time.Second / slowestBytesPerSecond
 }
 
-// A busyUntil is the estimated time, in [Worker.Ticks], at which a very slow peer will have read all the data that it has
-// received.
+// A busyUntil is the estimated time, in [Worker.Ticks], at which a very slow peer will have read all the data that it
+// has received.
 type busyUntil uint32
 
 func (b busyUntil) left(now uint32) time.Duration {

@@ -7,9 +7,9 @@ import (
 
 // A Forwarder passes pings, pongs and closes from one side of a proxied session to the other.
 type Forwarder interface {
-	// ForwardClose passes a Close frame or FIN received on the connection from to the other side, after the queued messages,
-	// and reports whether it did. If so, the forwarder may keep sending on the closing connection, and must close it
-	// eventually.
+	// ForwardClose passes a Close frame or FIN received on the connection from to the other side, after the queued
+	// messages, and reports whether it did. If so, the forwarder may keep sending on the closing connection, and must
+	// close it eventually.
 	ForwardClose(from Channel, code wsproto.Code, reason []byte) bool
 	// PingPeer returns the channel to which the pings and pongs received on from are forwarded, or nil if there is none
 	// now.
@@ -37,12 +37,14 @@ type Pair interface {
 	// DiscardBuffered discards the client messages that are buffered for a backend, and stops waiting for a backend
 	// connection. The caller then closes the client.
 	DiscardBuffered()
-	// OutlastsBackend reports whether the client stays connected and gets another backend if its backend connection is lost.
+	// OutlastsBackend reports whether the client stays connected and gets another backend if its backend connection is
+	// lost.
 	OutlastsBackend() bool
 
 	// ByteStream returns the pair's state for a TCP client, or nil if the pair carries messages.
 	ByteStream() ByteStream
-	// Destination returns the stream to which the next bytes of from can be spliced, or nil if they must go through Frame.
+	// Destination returns the stream to which the next bytes of from can be spliced, or nil if they must go through
+	// Frame.
 	Destination(from *Stream) *Stream
 	// CanForwardMasked reports whether the next frame received on from is only passed to websocket.Forward. The payload
 	// may then stay masked, and Forward replaces the client's mask with ours in one pass instead of two.
@@ -78,8 +80,8 @@ type ByteStream interface {
 	IsChainedToTCP() bool
 }
 
-// DiscardBuffered discards the client messages that recv has buffered for a backend, and cancels its wait for one. It does
-// nothing unless recv is a proxy.
+// DiscardBuffered discards the client messages that recv has buffered for a backend, and cancels its wait for one. It
+// does nothing unless recv is a proxy.
 func DiscardBuffered(recv Receiver) {
 	if pair := recv.Pair(); pair != nil {
 		pair.DiscardBuffered()

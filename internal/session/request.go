@@ -32,8 +32,8 @@ type Request struct {
 	Origin  []byte        // Origin is the web origin of the client's page, or nil.
 	ID      string        // ID identifies the request in logs and to backends. It is empty if request IDs are disabled.
 
-	// IsOriginClaimed is set if Origin was taken from the URL of a GET request, where any web page can forge it. Such an
-	// origin is not forwarded to backends.
+	// IsOriginClaimed is set if Origin was taken from the URL of a GET request, where any web page can forge it. Such
+	// an origin is not forwarded to backends.
 	IsOriginClaimed bool
 
 	// These fields describe the authenticated user. They are empty if the route requires no login.

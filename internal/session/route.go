@@ -102,7 +102,8 @@ func (w *Worker) SetUser(c Session, user string) {
 // UserOf returns the name of the authenticated user of c, or "".
 func (w *Worker) UserOf(c Session) string { return w.users[c.entry()] }
 
-// RecordArrival records whether a balancer has sent the client of c, and whether that client can move to a new connection.
+// RecordArrival records whether a balancer has sent the client of c, and whether that client can move to a new
+// connection.
 func (w *Worker) RecordArrival(c Session, u *Upgrade) {
 	e := c.entry()
 	e.Arrival = u.Arrival
@@ -169,8 +170,8 @@ func (r *Route) isRetired() bool {
 	return retired
 }
 
-// DropRetiredRoutes removes the references of w to routes that a reload has replaced, so that they can be freed. It also
-// deletes the counters of removed accept URIs.
+// DropRetiredRoutes removes the references of w to routes that a reload has replaced, so that they can be freed. It
+// also deletes the counters of removed accept URIs.
 func DropRetiredRoutes(w *Worker) {
 	for key, t := range w.counters {
 		if latest := t.Route.Latest(); latest.isRetired() {
@@ -181,7 +182,8 @@ func DropRetiredRoutes(w *Worker) {
 	}
 }
 
-// DropCounters deletes the worker's counters for the internal route r and the protocol by, so that operators do not see them.
+// DropCounters deletes the worker's counters for the internal route r and the protocol by, so that operators do not see
+// them.
 func DropCounters(w *Worker, r *Route, by Carrier) {
 	delete(w.counters, tallyKey{state: r.state(), by: by})
 }
@@ -231,8 +233,8 @@ func (w *Worker) setOwners(e *Entry, owners []*Route) {
 	}
 }
 
-// OwnersOf returns the other routes whose logins and limits apply to a [Channel] or a loophttp.RequestContext. The caller must
-// not modify them.
+// OwnersOf returns the other routes whose logins and limits apply to a [Channel] or a loophttp.RequestContext. The
+// caller must not modify them.
 func OwnersOf(client any) []*Route {
 	if e := entryOf(client); e != nil {
 		return e.Worker().limits.owners[e]
@@ -248,8 +250,8 @@ func (w *Worker) OwnersAt(c Session, r *Route) []*Route {
 	return w.FindOwners(c, r)
 }
 
-// followOwners recomputes which other routes' logins and limits apply to c, after a reload or a binary upgrade has changed
-// its route.
+// followOwners recomputes which other routes' logins and limits apply to c, after a reload or a binary upgrade has
+// changed its route.
 func (w *Worker) followOwners(c Session) {
 	if e := c.entry(); e.index >= 0 {
 		w.setOwners(e, w.OwnersAt(c, e.Route()))

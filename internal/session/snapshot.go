@@ -30,15 +30,16 @@ type Snapshot struct {
 
 // A Passage carries the connections of one loop from the old process to the new one during a binary upgrade.
 type Passage interface {
-	// Save adds t to the snapshot, and returns the number that identifies it there. It reports false if t cannot be passed
-	// on.
+	// Save adds t to the snapshot, and returns the number that identifies it there. It reports false if t cannot be
+	// passed on.
 	Save(t Transport) (number int, ok bool)
 	// Continue restores the connection for which Save returned number, and calls open to get its handler. It does not
 	// call open if the connection was not inherited.
 	Continue(number int, open func(Transport) Handler)
 }
 
-// CanReadSnapshot reports whether the new process of a binary upgrade can read the given version of the snapshot format.
+// CanReadSnapshot reports whether the new process of a binary upgrade can read the given version of the snapshot
+// format.
 func CanReadSnapshot(p Passage, version byte) bool {
 	next, canTell := p.(interface{ Reads(version byte) bool })
 	return !canTell || next.Reads(version)
@@ -167,9 +168,9 @@ func (t *Tally) name() counterName {
 	return l
 }
 
-// RestoreCounters adds the counters saved before a binary upgrade to those of w, and calls resume to restore the sessions.
-// route maps a route number of the snapshot to its route. Sessions that are not restored count as closed by the server,
-// which keeps the gauges right.
+// RestoreCounters adds the counters saved before a binary upgrade to those of w, and calls resume to restore the
+// sessions. route maps a route number of the snapshot to its route. Sessions that are not restored count as closed by
+// the server, which keeps the gauges right.
 func (w *Worker) RestoreCounters(list []KeptTally, route func(number int) *Route, resume func()) {
 	missing := make(map[counterName]int64)
 	heirs := make(map[counterName]*Tally)
@@ -262,8 +263,8 @@ type RequestSnapshot struct {
 	Access                    Access
 }
 
-// CountOrphanedBackend counts a restored backend connection whose client has left, under the service and accept URI that the
-// client used.
+// CountOrphanedBackend counts a restored backend connection whose client has left, under the service and accept URI
+// that the client used.
 func CountOrphanedBackend(backendConn Channel, service, accept string) {
 	e := backendConn.entry()
 	by := dialedBy(backendConn)
@@ -284,7 +285,8 @@ type Claim interface {
 	Placement() Placement
 }
 
-// A Placement records which backend an upgraded HTTP connection uses, and the hash or sticky-session key that selected it.
+// A Placement records which backend an upgraded HTTP connection uses, and the hash or sticky-session key that selected
+// it.
 type Placement struct {
 	Backend   string         // Backend is the URI of the backend.
 	HashKey   uint64         // HashKey is the key by which the backend was chosen, or 0.

@@ -6,8 +6,8 @@ import (
 	"github.com/kzfast/kzfast/wsproto"
 )
 
-// Splice moves input from the socket fd to the other side of a proxied TCP stream inside the kernel. It returns the number
-// of bytes, or 0 if it cannot. Each splice counts as one message in the statistics, as each read does.
+// Splice moves input from the socket fd to the other side of a proxied TCP stream inside the kernel. It returns the
+// number of bytes, or 0 if it cannot. Each splice counts as one message in the statistics, as each read does.
 func (s *Stream) Splice(fd int) int {
 	r := s.recv.Pair()
 	if r == nil || s.IsReported() || s.message != nil {

@@ -48,8 +48,8 @@ func awaitsReceipt(s *Stream) bool { return s.Out.Volume().Bytes > 0 && s.t.Rece
 // answers the Close frame of its own client.
 func (s *Stream) AwaitsAnswer() bool { return s.t.HasEOF() && s.t.Receipts().IsRequested() }
 
-// CloseWrite sends a FIN after the queued data, and keeps reading. It closes fully if code is 1006 or the transport cannot
-// half-close. It reports false if the stream was not open.
+// CloseWrite sends a FIN after the queued data, and keeps reading. It closes fully if code is 1006 or the transport
+// cannot half-close. It reports false if the stream was not open.
 func (s *Stream) CloseWrite(code wsproto.Code, _ string) bool {
 	if s.State != StateOpen {
 		return false
@@ -159,8 +159,8 @@ func (s *Stream) IsUnconfirmed() bool {
 	return s.closing != nil && !s.IsReported() && s.wasSentWithin(shutdownReplyTime)
 }
 
-// IsLingering reports whether the peer has acknowledged all our data, but keeps its side open after our FIN. A silent peer
-// qualifies after the close timeout, and a peer that keeps sending after [MaxReadTime].
+// IsLingering reports whether the peer has acknowledged all our data, but keeps its side open after our FIN. A silent
+// peer qualifies after the close timeout, and a peer that keeps sending after [MaxReadTime].
 func (s *Stream) IsLingering() bool {
 	c, w := s.closing, s.Worker()
 	if c == nil || !c.HasAll {
@@ -170,8 +170,8 @@ func (s *Stream) IsLingering() bool {
 	return min(held, since(w, c.readAt)) >= w.CloseTimeout || held >= MaxReadTime
 }
 
-// EOF handles the peer's FIN. It closes the whole connection, unless a proxy forwards the half-close or the last outgoing
-// bytes are still in flight.
+// EOF handles the peer's FIN. It closes the whole connection, unless a proxy forwards the half-close or the last
+// outgoing bytes are still in flight.
 func (s *Stream) EOF() {
 	s.Ends(ByClient)
 	if s.AwaitsAnswer() { // The peer wants a receipt, so cancel our own close and answer its close instead.

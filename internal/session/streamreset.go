@@ -9,8 +9,8 @@ import (
 	"github.com/kzfast/kzfast/wsproto"
 )
 
-// This file ends TCP streams without waiting for the peer: after a failure, for a shutdown, or when a peer keeps sending
-// although the other side has disconnected.
+// This file ends TCP streams without waiting for the peer: after a failure, for a shutdown, or when a peer keeps
+// sending although the other side has disconnected.
 
 const (
 	// lingerTime is how long a peer may keep sending after the other side has disconnected, before the peer is reset.

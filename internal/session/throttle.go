@@ -149,9 +149,9 @@ func (t *Throttle) Data(p []byte) {
 	}
 }
 
-// Postpone delays rest, the unprocessed end of the current read from t, so that other connections can run. The handler h
-// receives the bytes again in a later iteration of the event loop. Postpone returns the [Throttle] that buffers the bytes,
-// which h must use in place of t.
+// Postpone delays rest, the unprocessed end of the current read from t, so that other connections can run. The handler
+// h receives the bytes again in a later iteration of the event loop. Postpone returns the [Throttle] that buffers the
+// bytes, which h must use in place of t.
 func (e *Entry) Postpone(t Transport, h Handler, rest []byte) Transport {
 	th, ok := t.(*Throttle)
 	if ok {
@@ -269,8 +269,8 @@ func (t *Throttle) EOF() {
 	}
 }
 
-// Timeout passes the timer event to the handler. It first restarts the inactivity timeout of a client that the rate limit
-// has paused.
+// Timeout passes the timer event to the handler. It first restarts the inactivity timeout of a client that the rate
+// limit has paused.
 func (t *Throttle) Timeout() {
 	if t.waiting && t.ws != nil {
 		t.ws.NoteHeard()
@@ -372,8 +372,8 @@ func IsThrottling(h Handler) bool {
 
 func (t *Throttle) isWaiting() bool { return t.waiting }
 
-// A ThrottleSnapshot saves a client's rate limiter for a binary upgrade. Its token buckets are not saved: they restart empty
-// if the client was being throttled, and otherwise full.
+// A ThrottleSnapshot saves a client's rate limiter for a binary upgrade. Its token buckets are not saved: they restart
+// empty if the client was being throttled, and otherwise full.
 type ThrottleSnapshot struct {
 	Held                 []byte
 	Waiting, Paused, EOF bool

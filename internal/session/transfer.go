@@ -9,8 +9,8 @@ type Adopter interface {
 	Adopt(ch Channel, old Receiver) Receiver
 }
 
-// Transfer moves the session ch from the receiver old to the service s after a reload, and returns its new receiver. If s
-// is another type of service, old sees a close with 1001, and s treats ch as a new client or closes it.
+// Transfer moves the session ch from the receiver old to the service s after a reload, and returns its new receiver. If
+// s is another type of service, old sees a close with 1001, and s treats ch as a new client or closes it.
 func Transfer(s Service, ch Channel, old Receiver) Receiver {
 	if a, ok := s.(Adopter); ok {
 		if recv := a.Adopt(ch, old); recv != nil {

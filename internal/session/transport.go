@@ -42,8 +42,8 @@ type Loop interface {
 	Post(fn func()) bool
 	// Now returns the time of the current turn, with a resolution of about 100 ms.
 	Now() time.Time
-	// RunTime returns the time of the clock that drives timeouts, which stops while the process is suspended. Its results
-	// may only be compared with each other.
+	// RunTime returns the time of the clock that drives timeouts, which stops while the process is suspended. Its
+	// results may only be compared with each other.
 	RunTime() time.Time
 	// Tick returns a counter that changes whenever the results of Now and RunTime change.
 	Tick() uint32

@@ -101,9 +101,9 @@ func (w *Worker) walk(cursor *Cursor, visit func(Session) bool, done func()) {
 	step()
 }
 
-// WalkAll runs [Worker.Walk] on all workers concurrently and waits for the walks. When visit returns false, only the walk
-// of that worker ends. When ctx ends, so do the walks, but visit may still be running as WalkAll returns. It must not be
-// called on a loop.
+// WalkAll runs [Worker.Walk] on all workers concurrently and waits for the walks. When visit returns false, only the
+// walk of that worker ends. When ctx ends, so do the walks, but visit may still be running as WalkAll returns. It must
+// not be called on a loop.
 func WalkAll(ctx context.Context, workers []*Worker, visit func(*Worker, Session) bool) error {
 	done := make(chan struct{}, len(workers))
 	for _, w := range workers {

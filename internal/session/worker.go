@@ -29,7 +29,8 @@ type Worker struct {
 	// OnCutoff, if not nil, is called when a limit or a timeout ends a session.
 	OnCutoff func(Cutoff)
 
-	// Stale, if not nil, is called when a session starts on a route that a reload has retired, before the service sees it.
+	// Stale, if not nil, is called when a session starts on a route that a reload has retired, before the service sees
+	// it.
 	Stale func(Session)
 	// FindOwners returns the other routes whose logins and limits also apply to a session at the given route, because a
 	// backend might interpret the session's host or path as belonging to them. It is nil if the configuration has no
@@ -180,8 +181,8 @@ func (w *Worker) Remove(c Session) {
 // Count returns the number of sessions on the loop.
 func (w *Worker) Count() int { return w.sessions.n }
 
-// Unlisted returns an [Entry] that counts an HTTP request under the route r without registering a session, so drains and
-// reloads do not see the request.
+// Unlisted returns an [Entry] that counts an HTTP request under the route r without registering a session, so drains
+// and reloads do not see the request.
 func (w *Worker) Unlisted(r *Route) Entry { return Entry{Tally: w.Tally(r, Requests), index: -1} }
 
 // Tick is the resolution of the loop's clock.

@@ -19,7 +19,8 @@ type DialInfo struct {
 	IsProbe bool
 	// HasAlternative says that another healthy server can take the client, so the TLS handshake gets no extra time.
 	HasAlternative bool
-	// Pacing is this dial's slot in the server's limit on concurrent dials. It is valid for one dial; see [DialInfo.WithoutPacing].
+	// Pacing is this dial's slot in the server's limit on concurrent dials. It is valid for one dial; see
+	// [DialInfo.WithoutPacing].
 	Pacing pacing.Ticket
 }
 
@@ -29,8 +30,8 @@ func (i DialInfo) WithoutPacing() DialInfo {
 	return i
 }
 
-// A DialPath is what all connections to one server have in common: the network, source addresses, a proxy or relay, and TLS.
-// It is a *dialer.Path, which services pass on without looking into it.
+// A DialPath is what all connections to one server have in common: the network, source addresses, a proxy or relay, and
+// TLS. It is a *dialer.Path, which services pass on without looking into it.
 type DialPath interface {
 	// CarriesDatagrams reports whether each write is a message of its own.
 	CarriesDatagrams() bool

@@ -13,7 +13,8 @@ import (
 // memory that another loop writes. Adding never fails: when the budget is exceeded, the loop with the oldest connection
 // evicts it in its next iteration.
 
-// IdleClosesPerTurn is the most connections closed in one loop iteration, which bounds the delay for the loop's clients.
+// IdleClosesPerTurn is the most connections closed in one loop iteration, which bounds the delay for the loop's
+// clients.
 const IdleClosesPerTurn = 256
 
 // epoch is the origin of the timestamps, which follow the monotonic clock.
@@ -55,8 +56,8 @@ type IdleBudget struct {
 	evicting atomic.Bool  // an eviction task has been posted
 }
 
-// NewIdleBudget returns an empty budget. post runs a task on a loop. limit returns how many connections may be idle, given
-// how many are, and must not grow faster than that number. Both must be safe for any goroutine.
+// NewIdleBudget returns an empty budget. post runs a task on a loop. limit returns how many connections may be idle,
+// given how many are, and must not grow faster than that number. Both must be safe for any goroutine.
 func NewIdleBudget(loops int, post func(loop int, task func()) bool, limit func(idle int) int) *IdleBudget {
 	b := &IdleBudget{lists: make([]list, loops), post: post, limit: limit}
 	for i := range b.lists {

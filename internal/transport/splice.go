@@ -95,8 +95,8 @@ func (e *SpliceEnd) ReadsToEnd() {}
 // LingerTime asks the transport to reset a peer that keeps writing after the other side has closed, unless e is Framed.
 func (e *SpliceEnd) LingerTime() (time.Duration, bool) { return 0, !e.Framed }
 
-// Closed ends the other side too. An error before the end of the stream is passed on as a reset, so that a truncated stream
-// never looks complete.
+// Closed ends the other side too. An error before the end of the stream is passed on as a reset, so that a truncated
+// stream never looks complete.
 func (e *SpliceEnd) Closed(err error) {
 	e.Conn = nil
 	switch to := e.peer; {
@@ -108,8 +108,8 @@ func (e *SpliceEnd) Closed(err error) {
 	}
 }
 
-// ClosedAfterData is like [SpliceEnd.Closed], but sends the queued data before it forwards a reset. If a write fails after a
-// half-close, the side that sent the data is reset too.
+// ClosedAfterData is like [SpliceEnd.Closed], but sends the queued data before it forwards a reset. If a write fails
+// after a half-close, the side that sent the data is reset too.
 func (e *SpliceEnd) ClosedAfterData(err error) {
 	if to := e.peer.Conn; to != nil && err != nil {
 		to.CloseWithReset()

@@ -1,5 +1,6 @@
-// Package transport defines a connection as the packages above the engine see it. No method is optional: a base transport
-// embeds [Defaults], and a wrapper embeds the [Transport] below it, so the compiler forwards whatever it does not override.
+// Package transport defines a connection as the packages above the engine see it. No method is optional: a base
+// transport embeds [Defaults], and a wrapper embeds the [Transport] below it, so the compiler forwards whatever it does
+// not override.
 //
 // The package also has what the engine shares with those packages: [DialInfo], [Splice] and [IdleBudget].
 package transport
@@ -22,8 +23,8 @@ type Transport interface {
 	Lend(p []byte)
 	// Pending is the number of bytes queued for the peer.
 	Pending() int
-	// Congested reports whether the send queue has exceeded the high-water mark, and has not yet fallen to the low-water
-	// mark. Handler.Drained is called when it does.
+	// Congested reports whether the send queue has exceeded the high-water mark, and has not yet fallen to the
+	// low-water mark. Handler.Drained is called when it does.
 	Congested() bool
 	// SetHighWater sets the high-water mark in bytes. The low-water mark is half of it. Zero restores the engine's
 	// default.
@@ -54,8 +55,8 @@ type Transport interface {
 	LocalAddr() netip.AddrPort
 	// HasEOF reports whether the peer has half-closed the connection.
 	HasEOF() bool
-	// Sending reports whether the peer has yet to receive bytes that were written. The send timeout bounds how long that
-	// lasts without progress, so callers need no timer for it.
+	// Sending reports whether the peer has yet to receive bytes that were written. The send timeout bounds how long
+	// that lasts without progress, so callers need no timer for it.
 	Sending() bool
 	// Backlog reports whether output is blocked because the peer reads too slowly. mark grows as the peer receives
 	// data.

@@ -136,8 +136,8 @@ func (l *Lease) takeSlot() error {
 	}
 }
 
-// takeBoundSlot assigns the client to the endpoint that [Lease.Bind] has fixed. It returns the error of an earlier attempt,
-// or [ErrBusy] if too many connects to that endpoint are in progress.
+// takeBoundSlot assigns the client to the endpoint that [Lease.Bind] has fixed. It returns the error of an earlier
+// attempt, or [ErrBusy] if too many connects to that endpoint are in progress.
 func (l *Lease) takeBoundSlot() error {
 	switch e := l.retry.bound; {
 	case l.Err() != nil:

@@ -14,11 +14,11 @@ type Caller interface {
 	// OnAcquired receives the result of each [Lease.Acquire] or wait; a reload may have moved the lease to a newer pool
 	// meanwhile. It returns false to stop the attempt, for example because the caller reuses an idle connection.
 	OnAcquired(err error) bool
-	// BeginWait reports whether the client is willing to wait for an endpoint, and its deadline on the clock of package runclock. A
-	// zero deadline means no limit.
+	// BeginWait reports whether the client is willing to wait for an endpoint, and its deadline on the clock of package
+	// runclock. A zero deadline means no limit.
 	BeginWait() (deadline time.Time, waits bool)
-	// Dial opens the connection that [Lease.DialInfo] describes. The caller reports the result with [Lease.Connected] or
-	// [Attempt.Fail].
+	// Dial opens the connection that [Lease.DialInfo] describes. The caller reports the result with [Lease.Connected]
+	// or [Attempt.Fail].
 	Dial()
 	// MayRetry is called after a failed dial, and reports whether another endpoint may be tried.
 	MayRetry(err error) bool
@@ -38,8 +38,8 @@ type Attempt struct {
 // Start picks the best endpoint that the client has not tried and dials it, or queues the client if none is free.
 func (a Attempt) Start() { a.Continue(a.Lease.Acquire()) }
 
-// StartAfterReload is like Start, but first moves the lease to the current pool, in case the configuration has been reloaded
-// since the lease was made.
+// StartAfterReload is like Start, but first moves the lease to the current pool, in case the configuration has been
+// reloaded since the lease was made.
 func (a Attempt) StartAfterReload() {
 	if a.Lease.followReload() {
 		a.Start()
@@ -48,8 +48,8 @@ func (a Attempt) StartAfterReload() {
 	}
 }
 
-// Continue resumes the attempt after an endpoint has been picked (err is nil) or not. It passes err to [Caller.OnAcquired],
-// and unless that returns false, dials, queues the client or gives up.
+// Continue resumes the attempt after an endpoint has been picked (err is nil) or not. It passes err to
+// [Caller.OnAcquired], and unless that returns false, dials, queues the client or gives up.
 func (a Attempt) Continue(err error) {
 	if a.Caller.OnAcquired(err) {
 		a.Proceed(err)
@@ -70,8 +70,8 @@ func (a Attempt) Proceed(err error) {
 	}
 }
 
-// Wait queues the client for an endpoint, even if one is free. If the client is unwilling to wait, the attempt fails with
-// [ErrBusy].
+// Wait queues the client for an endpoint, even if one is free. If the client is unwilling to wait, the attempt fails
+// with [ErrBusy].
 func (a Attempt) Wait() {
 	if deadline, waits := a.Caller.BeginWait(); waits {
 		a.Lease.Admission().Wait(deadline, a.Loop.Post, a.Continue)
@@ -125,9 +125,9 @@ func (a Attempt) Fail(f Failure, err error) {
 	a.Continue(err)
 }
 
-// DialInfo returns the parameters for dialing the leased endpoint. direct is the network path to use unless the connection
-// goes through another gateway. The result already counts against the limit on concurrent connects, so the caller must dial
-// exactly once with it.
+// DialInfo returns the parameters for dialing the leased endpoint. direct is the network path to use unless the
+// connection goes through another gateway. The result already counts against the limit on concurrent connects, so the
+// caller must dial exactly once with it.
 func (l *Lease) DialInfo(direct session.Path) session.DialInfo {
 	a := l.Admission()
 	if r := l.endpoint.relay; r != nil {
@@ -139,8 +139,9 @@ func (l *Lease) DialInfo(direct session.Path) session.DialInfo {
 // A DialFunc connects to the endpoint of a lease. It may block.
 type DialFunc func(ctx context.Context, l *Lease) (net.Conn, error)
 
-// Connect blocks until it has connected an HTTP request to a backend. It picks an endpoint, waiting until the deadline if
-// none is free, calls dial, and tries the next endpoint after a failure. After a success, the caller must release the lease.
+// Connect blocks until it has connected an HTTP request to a backend. It picks an endpoint, waiting until the deadline
+// if none is free, calls dial, and tries the next endpoint after a failure. After a success, the caller must release
+// the lease.
 func (l *Lease) Connect(ctx context.Context, deadline time.Time, dial DialFunc) (net.Conn, error) {
 	l.retryState().isRequest = true
 	for {

@@ -62,16 +62,16 @@ func (h *history) current() Health {
 	return h.health
 }
 
-// SuppressAlarmUntil suppresses the backend's alarm until the given time, by ignoring its failures. It is for failures whose cause
-// lies elsewhere, such as a missing reverse tunnel that has its own alarm.
+// SuppressAlarmUntil suppresses the backend's alarm until the given time, by ignoring its failures. It is for failures
+// whose cause lies elsewhere, such as a missing reverse tunnel that has its own alarm.
 func (b *Backend) SuppressAlarmUntil(until time.Time) {
 	b.history.mu.Lock()
 	defer b.history.mu.Unlock()
 	b.history.suppressedUntil = until
 }
 
-// Evaluate updates the [Health] of the backend and of its addresses from their statistics, and requests a probe where those
-// are inconclusive. Call it about once a second.
+// Evaluate updates the [Health] of the backend and of its addresses from their statistics, and requests a probe where
+// those are inconclusive. Call it about once a second.
 func (b *Backend) Evaluate(now time.Time) {
 	var s backendEndpoints
 	if b.pool != nil {
@@ -94,8 +94,8 @@ func (b *Backend) Evaluate(now time.Time) {
 	}
 }
 
-// confirmFailure records a failed probe without sending one. That keeps the alarm raised for a dead address, which is not
-// probed until DNS lists it again.
+// confirmFailure records a failed probe without sending one. That keeps the alarm raised for a dead address, which is
+// not probed until DNS lists it again.
 func (h *history) confirmFailure(now time.Time) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -115,8 +115,8 @@ func (h *history) trackAddresses(now time.Time, current []*Endpoint, hasRetired 
 	h.listed, h.superseded = current, allHealthy && now.Sub(h.lastAddressRemoval) <= trafficWindow
 }
 
-// evaluate updates the history of b or of one of its addresses. It returns the kind of probe that is needed to confirm the
-// result, if any.
+// evaluate updates the history of b or of one of its addresses. It returns the kind of probe that is needed to confirm
+// the result, if any.
 func (h *history) evaluate(now time.Time, b *Backend, hasAddress bool, counts *Stats, failure *checkFailure) probeRequest {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -176,8 +176,8 @@ func (h *history) summarize(now time.Time, lastError string, isHTTP bool) Health
 	return health
 }
 
-// healthFromCheck returns the health of a backend that fails its active health check. Such a backend counts as down, even if
-// it still serves clients.
+// healthFromCheck returns the health of a backend that fails its active health check. Such a backend counts as down,
+// even if it still serves clients.
 func (h *history) healthFromCheck(f *checkFailure, isHTTP bool) Health {
 	health := Health{Condition: outage.Down, Since: f.since, Reason: outage.Reason(f.err)}
 	switch last := h.window.Latest(f.since); {

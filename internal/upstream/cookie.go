@@ -169,7 +169,8 @@ func (c *Cookie) coversPath(path []byte) bool {
 	return own == "" || hasPrefix && (len(rest) == 0 || rest[0] == '/' || own[len(own)-1] == '/')
 }
 
-// mayNeedRefresh reports whether a valid cookie may ever need a refresh, because it has a TTL or keys are being rotated.
+// mayNeedRefresh reports whether a valid cookie may ever need a refresh, because it has a TTL or keys are being
+// rotated.
 func (c *Cookie) mayNeedRefresh() bool { return c.o.TTL > 0 || len(c.ciphers) > 1 }
 
 // needsRefresh reports whether the cookie v should be issued again, because it uses an old key or half its TTL has

@@ -18,8 +18,8 @@ const (
 	minTimerDelay = time.Millisecond
 	// rateTimerDelay makes the queue's timer fire twice per rateBurst, so that a late timer does not lower the rate.
 	rateTimerDelay = rateBurst / 2
-	// waveInterval is how long throttled WebSocket handshakes are served newest first after a client has timed out. It is long,
-	// because the clients of a reconnect storm arrive and time out in waves.
+	// waveInterval is how long throttled WebSocket handshakes are served newest first after a client has timed out. It
+	// is long, because the clients of a reconnect storm arrive and time out in waves.
 	waveInterval = 15 * time.Second
 )
 
@@ -60,8 +60,8 @@ func (q *waitQueue) cursor(n *lane, s dispatchScope) cursor {
 	return cursor{cmp.Or(s.first, n.first()).element, (*list.Element).Next}
 }
 
-// serveAndUnlock tries to assign endpoints to the waiters that s selects, and fails all whose deadline has passed. It then
-// unlocks mu and notifies those whose wait has ended.
+// serveAndUnlock tries to assign endpoints to the waiters that s selects, and fails all whose deadline has passed. It
+// then unlocks mu and notifies those whose wait has ended.
 func (q *waitQueue) serveAndUnlock(s dispatchScope) {
 	if q.isHeld.Load() {
 		q.mu.Unlock()
@@ -143,8 +143,8 @@ func (q *waitQueue) serveNext(c *cursor, room *pacing.Pacer) *waiter {
 	return nil
 }
 
-// mayServeOthers reports whether to keep scanning the queue past the waiter blocked, which got no endpoint: a later waiter
-// may be able to use an endpoint that this one cannot.
+// mayServeOthers reports whether to keep scanning the queue past the waiter blocked, which got no endpoint: a later
+// waiter may be able to use an endpoint that this one cannot.
 func (q *waitQueue) mayServeOthers(blocked *waiter) bool {
 	p := blocked.lease.pool
 	isRelaying := p.isRelayEngaged() && p.relays.since.Load() != nil

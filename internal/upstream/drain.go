@@ -67,8 +67,8 @@ func (d Drains) cover(addr netip.AddrPort) bool {
 // Drained reports whether an operator has taken the whole backend out of rotation.
 func (b *BackendState) Drained() bool { return b.currentDrains().cover(netip.AddrPort{}) }
 
-// Drained reports whether an operator has taken the endpoint, or its whole backend, out of rotation. An endpoint that is
-// reached through another gateway also counts as drained once that route is withdrawn.
+// Drained reports whether an operator has taken the endpoint, or its whole backend, out of rotation. An endpoint that
+// is reached through another gateway also counts as drained once that route is withdrawn.
 func (e *Endpoint) Drained() bool {
 	if e.IsRelayed() && e.relay.retired.Load() {
 		return true
@@ -96,7 +96,8 @@ func (e *Endpoint) KeepsSessions() (until time.Time, ok bool) {
 // PinnedRequests returns how many requests of sticky sessions were routed to e while it was drained.
 func (e *Endpoint) PinnedRequests() uint64 { return e.pinnedRequests.Load() }
 
-// outlastsDrain reports whether the client has a sticky session on the drained endpoint e, and may still be routed there.
+// outlastsDrain reports whether the client has a sticky session on the drained endpoint e, and may still be routed
+// there.
 func (l *Lease) outlastsDrain(e *Endpoint) bool {
 	if l.pin != e.id || l.newSession {
 		return false
@@ -105,8 +106,8 @@ func (l *Lease) outlastsDrain(e *Endpoint) bool {
 	return ok
 }
 
-// A Leaseholder is a connection handler that exposes its client's [Lease], so that callers can tell which backend the client
-// uses.
+// A Leaseholder is a connection handler that exposes its client's [Lease], so that callers can tell which backend the
+// client uses.
 type Leaseholder interface{ Lease() *Lease }
 
 // leaseOf returns the lease of a [Leaseholder], and nil for anything else.
@@ -117,9 +118,9 @@ func leaseOf(client any) *Lease {
 	return nil
 }
 
-// MustLeave reports whether client has to be moved off this backend when an operator drains the address addr (all addresses
-// if zero). The result is true if the client uses that address, unless its sticky session is allowed to outlast the drain.
-// client is a connection's handler, and the call must run on that connection's event loop.
+// MustLeave reports whether client has to be moved off this backend when an operator drains the address addr (all
+// addresses if zero). The result is true if the client uses that address, unless its sticky session is allowed to
+// outlast the drain. client is a connection's handler, and the call must run on that connection's event loop.
 func (b *BackendState) MustLeave(client any, addr netip.AddrPort) bool {
 	l := leaseOf(client)
 	if l == nil {

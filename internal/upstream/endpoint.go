@@ -78,8 +78,8 @@ func (e *Endpoint) addLeases(delta int64) {
 	e.rerank()
 }
 
-// ViewLeases returns how many of the endpoint's clients come through a proxy service, which decodes WebSocket frames; see
-// [View].
+// ViewLeases returns how many of the endpoint's clients come through a proxy service, which decodes WebSocket frames;
+// see [View].
 func (e *Endpoint) ViewLeases() int { return slots(e.leases.Load()).framed() }
 
 // ReserveIdle counts one more idle keep-alive connection to e. If e already has limit idle connections, it counts

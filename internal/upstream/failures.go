@@ -66,12 +66,12 @@ func (l *Lease) LogEntry(elapsed time.Duration, err error) (u session.BackendUse
 	return u
 }
 
-// Unserved returns the access log entry for a client that got no backend. It names err but does not count it, because the
-// entry of the last attempt may have done so already.
+// Unserved returns the access log entry for a client that got no backend. It names err but does not count it, because
+// the entry of the last attempt may have done so already.
 func Unserved(err error) session.BackendUse { return session.BackendUse{Error: errorWord(err)} }
 
-// errorWord returns the one-word cause of err for logs and metrics. The error's own text is not used, because it may quote
-// a request.
+// errorWord returns the one-word cause of err for logs and metrics. The error's own text is not used, because it may
+// quote a request.
 func errorWord(err error) string {
 	switch status := outage.Status(err); {
 	case status == http.StatusGatewayTimeout:

@@ -145,7 +145,8 @@ func (a Admission) MayReuse() bool {
 	return pending <= 1 && a.lease.pool.Waiting() == 0
 }
 
-// HandshakeThrottlePeriod returns the latest period in which clients had to wait because e had too many unanswered WebSocket handshakes.
+// HandshakeThrottlePeriod returns the latest period in which clients had to wait because e had too many unanswered
+// WebSocket handshakes.
 func (e *Endpoint) HandshakeThrottlePeriod() pacing.Period {
 	full, _ := e.pacer.Handshakes.Status()
 	return full
@@ -163,8 +164,8 @@ func (a Admission) RecordFirstReplyWait(client any) {
 // and their estimated timeout.
 func (p *Pool) FirstMessages() (pacing.Period, time.Duration) { return p.firstMessages.Status() }
 
-// An abandonedHandshake handles the connection of a WebSocket handshake whose client has left, until the backend responds.
-// See [Admission.Abandon].
+// An abandonedHandshake handles the connection of a WebSocket handshake whose client has left, until the backend
+// responds. See [Admission.Abandon].
 type abandonedHandshake struct {
 	t     session.Transport
 	lease Lease
@@ -217,8 +218,9 @@ func (a *abandonedHandshake) EOF() { a.end() }
 // Closed releases the lease, so that the connection no longer counts against the backend's limits.
 func (a *abandonedHandshake) Closed(error) { a.lease.Release() }
 
-// CanRepeat returns true, so that the transport aborts the connection if the backend's full listen queue has dropped the
-// request. Otherwise new connections would be delayed until the kernel has retransmitted a request whose client has left.
+// CanRepeat returns true, so that the transport aborts the connection if the backend's full listen queue has dropped
+// the request. Otherwise new connections would be delayed until the kernel has retransmitted a request whose client has
+// left.
 func (a *abandonedHandshake) CanRepeat() bool { return true }
 
 func (a *abandonedHandshake) end() {

@@ -168,8 +168,8 @@ func (h *healthChecker) run() {
 	}
 }
 
-// batchWakeups sleeps briefly in a large pool, to batch wake-ups. Otherwise each finished probe would cause a scan of all
-// endpoints, which takes quadratic time.
+// batchWakeups sleeps briefly in a large pool, to batch wake-ups. Otherwise each finished probe would cause a scan of
+// all endpoints, which takes quadratic time.
 func (h *healthChecker) batchWakeups() {
 	const perEndpoint = 20 * time.Microsecond // far longer than scanning one endpoint takes, so that scans use little CPU
 	if n := len(h.pool().resolved.Load().candidates); n >= minIndexed {
@@ -219,8 +219,8 @@ func (h *healthChecker) probesWhenIdle() bool {
 	return h.pool().o.OnAvailability != nil || h.pool().monitored.Load()
 }
 
-// needsProbe reports whether e should be probed. If it is a pool's only endpoint, clients try it even while it is down, so
-// it usually needs no probe.
+// needsProbe reports whether e should be probed. If it is a pool's only endpoint, clients try it even while it is down,
+// so it usually needs no probe.
 func (h *healthChecker) needsProbe(e *Endpoint, isOnly bool) bool {
 	switch {
 	case e.Backend.Probe == nil:

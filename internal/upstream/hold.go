@@ -5,8 +5,8 @@ import (
 )
 
 // With Options.RetryDuration, a client that every endpoint has refused is put on hold in the wait queue instead of
-// failing. Nothing of its request has been sent, so any request can wait. It does not dial meanwhile: the health checker
-// probes the endpoints for all clients on hold, and the queue serves them once one accepts connections.
+// failing. Nothing of its request has been sent, so any request can wait. It does not dial meanwhile: the health
+// checker probes the endpoints for all clients on hold, and the queue serves them once one accepts connections.
 
 // maxOnHold limits how many clients of a service may wait for a backend that refuses connections, since each takes a
 // file descriptor and a buffer. Further clients fail at once.
@@ -17,8 +17,8 @@ func (e *Endpoint) acceptsNoConnections() bool { return e.isDown() && e.lastConn
 
 func (r *retryState) wasOnHold() bool { return r != nil && !r.holdUntil.IsZero() }
 
-// awaitsRecoveryOf reports whether the client is waiting for a backend to come back (Options.RetryDuration), and must not
-// dial e because e still accepts no connections.
+// awaitsRecoveryOf reports whether the client is waiting for a backend to come back (Options.RetryDuration), and must
+// not dial e because e still accepts no connections.
 func (a Admission) awaitsRecoveryOf(e *Endpoint) bool {
 	return a.lease.retry.wasOnHold() && a.lease.pool.o.RetryDuration > 0 && e.acceptsNoConnections()
 }
@@ -49,8 +49,8 @@ func (a Admission) putOnHold() bool {
 // isRefusedEverywhere reports whether no endpoint accepts connections. It is true if the backends have no addresses,
 // but false if all are drained.
 //
-// For the first hold, an endpoint that the client avoids for a resend counts as refusing. Afterward an endpoint counts so
-// until the client has dialed it: one that has just begun to listen may have yet to pass its health check.
+// For the first hold, an endpoint that the client avoids for a resend counts as refusing. Afterward an endpoint counts
+// so until the client has dialed it: one that has just begun to listen may have yet to pass its health check.
 func (a Admission) isRefusedEverywhere(isFirst bool) bool {
 	endpoints := a.lease.pool.Endpoints()
 	hasClosed := len(endpoints) == 0

@@ -35,8 +35,8 @@ func newIndex(r *resolution, policy Policy) *index {
 	return x
 }
 
-// searchByHash calls consider with the index of each endpoint that could beat best for the hash key of l. consider updates
-// best.
+// searchByHash calls consider with the index of each endpoint that could beat best for the hash key of l. consider
+// updates best.
 //
 // All members and releases must agree on the result of rendezvous hashing, so every endpoint has to be hashed. But only
 // the few with a high hash can win, and only those are scored.
@@ -152,8 +152,8 @@ type ranking struct {
 	winners   []atomic.Int32 // node 1 is the root, node n has the children 2n and 2n+1, and the leaves are the second half
 }
 
-// A bound is a lower limit on an endpoint's load-balancing score for any client; the lowest score wins. It holds the bits of
-// floats that are never negative, which sort as the floats do.
+// A bound is a lower limit on an endpoint's load-balancing score for any client; the lowest score wins. It holds the
+// bits of floats that are never negative, which sort as the floats do.
 type bound struct{ score, tieBreak atomic.Uint64 }
 
 // unavailable is the worst score. It is given to an endpoint that is full, down, untested, drained or only a backup.
@@ -220,8 +220,8 @@ func (t *ranking) updateWinner(node int) {
 	}
 }
 
-// beats reports whether the best possible rank of endpoint i is better (lower) than a rival's, comparing score, tieBreak and
-// index in that order.
+// beats reports whether the best possible rank of endpoint i is better (lower) than a rival's, comparing score,
+// tieBreak and index in that order.
 func (t *ranking) beats(i int32, score, tieBreak uint64, index int32) bool {
 	if own := t.bounds[i].score.Load(); own != score {
 		return own < score

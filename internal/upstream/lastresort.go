@@ -41,8 +41,8 @@ func (p *Pool) retestIfAllDown() {
 	p.health.retest(now)
 }
 
-// retest schedules an immediate probe of each endpoint that is down and in its backoff. It does not wait for a probe whose
-// connect is hanging, since the kernel may not retransmit that SYN for a long time.
+// retest schedules an immediate probe of each endpoint that is down and in its backoff. It does not wait for a probe
+// whose connect is hanging, since the kernel may not retransmit that SYN for a long time.
 func (h *healthChecker) retest(now time.Time) {
 	endpoints := h.pool().Endpoints()
 	h.mu.Lock()

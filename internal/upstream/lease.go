@@ -25,7 +25,8 @@ type Lease struct {
 	rejected   bool // an endpoint has rejected the client, and would do so again
 }
 
-// NewLease returns a lease for a client with the routing parameters r. It has no endpoint until [Lease.Acquire] picks one.
+// NewLease returns a lease for a client with the routing parameters r. It has no endpoint until [Lease.Acquire] picks
+// one.
 func (p *Pool) NewLease(r Request) Lease {
 	return Lease{pool: p, key: r.Key, pin: r.Pin, newSession: r.NewSession, healthyOnly: r.HealthyOnly, framed: r.Framed}
 }
@@ -56,8 +57,8 @@ func (l *Lease) Connected(elapsed time.Duration) {
 	l.holdConn()
 }
 
-// Restore attaches the lease to a connection that has survived a binary upgrade, and counts it at the address addr of the
-// backend uri. It ignores health and limits.
+// Restore attaches the lease to a connection that has survived a binary upgrade, and counts it at the address addr of
+// the backend uri. It ignores health and limits.
 func (l *Lease) Restore(uri string, addr netip.AddrPort) {
 	l.restoreAt(l.pool.lookupInherited(uri, addr))
 }
@@ -118,8 +119,8 @@ func (l *Lease) Detach() (ended func()) {
 	}
 }
 
-// Release leaves the wait queue, frees the slot and counts the connection as closed. It may be called any number of times,
-// and on the zero Lease.
+// Release leaves the wait queue, frees the slot and counts the connection as closed. It may be called any number of
+// times, and on the zero Lease.
 func (l *Lease) Release() {
 	if l.Admission().IsWaiting() {
 		l.pool.queue.cancel(l.retry.waiter)

@@ -26,7 +26,8 @@ func (l *Lease) slot() int64 {
 	return 1
 }
 
-// isAtMaximum reports whether an endpoint with the connection counts s has reached the connection limit that applies to l.
+// isAtMaximum reports whether an endpoint with the connection counts s has reached the connection limit that applies to
+// l.
 func (l *Lease) isAtMaximum(s slots) bool {
 	switch p := l.pool; {
 	case p.o.Maximum == 0:
@@ -48,8 +49,8 @@ func (e *Endpoint) rateClock(l *Lease) *atomic.Int64 {
 	return &e.nextLease
 }
 
-// isFull reports whether e cannot take l now, because of its limit on connections, rate, concurrent connects or unanswered
-// handshakes.
+// isFull reports whether e cannot take l now, because of its limit on connections, rate, concurrent connects or
+// unanswered handshakes.
 func (e *Endpoint) isFull(l *Lease) bool {
 	a := l.Admission()
 	return e.isAtLimit(l) || a.isWindowFull(e) || a.isHeldBackBy(e)
@@ -125,8 +126,8 @@ func (l *Lease) PromiseSlot() bool {
 	return false
 }
 
-// endPromise is called when l frees the connection slot that it has promised to a queued client. Another client may have
-// taken the slot, so the queued one becomes eligible for [Lease.PromiseSlot] again.
+// endPromise is called when l frees the connection slot that it has promised to a queued client. Another client may
+// have taken the slot, so the queued one becomes eligible for [Lease.PromiseSlot] again.
 func (l *Lease) endPromise() {
 	if l.retry == nil || l.retry.promisedTo == nil {
 		return

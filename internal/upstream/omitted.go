@@ -76,7 +76,8 @@ func (r *resolution) addOmitted(b *Backend, port uint16, omitted []resolver.Omit
 // isListed reports whether r.candidates[i] is in the latest DNS answer.
 func (r *resolution) isListed(i int) bool { return i < len(r.endpoints) }
 
-// isCandidateFor reports whether l may use r.candidates[i]. An endpoint that DNS no longer lists is only for sticky clients.
+// isCandidateFor reports whether l may use r.candidates[i]. An endpoint that DNS no longer lists is only for sticky
+// clients.
 func (r *resolution) isCandidateFor(i int, l *Lease, policy Policy) bool {
 	if r.isListed(i) {
 		return true

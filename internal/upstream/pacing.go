@@ -76,8 +76,8 @@ func (a Admission) hasWaitedConnectTimeout() bool {
 	return time.Since(a.lease.retry.pacedSince) >= a.lease.pool.connectTimeout
 }
 
-// hasWindow reports whether concurrent connects to e may be limited. If they go through another gateway, that one limits
-// them. A Unix socket is limited even with Options.Unpaced, since the kernel does not retry its connects.
+// hasWindow reports whether concurrent connects to e may be limited. If they go through another gateway, that one
+// limits them. A Unix socket is limited even with Options.Unpaced, since the kernel does not retry its connects.
 func (e *Endpoint) hasWindow() bool {
 	if e.IsRelayed() {
 		return false
@@ -162,8 +162,8 @@ func (a Admission) ticket() pacing.Ticket {
 	return t
 }
 
-// IsDropped reports whether err means that the backend's full listen queue has dropped a connection. The client should then
-// wait and redial rather than fail.
+// IsDropped reports whether err means that the backend's full listen queue has dropped a connection. The client should
+// then wait and redial rather than fail.
 func IsDropped(err error) bool {
 	_, ok := errors.AsType[*pacing.DroppedError](err)
 	return ok
@@ -209,8 +209,8 @@ func (e *Endpoint) suspendPacing(err error) {
 	}
 }
 
-// noteRefusal tells e's pacer if err is a rejected WebSocket handshake, so that it stops throttling a server that rejects
-// everyone.
+// noteRefusal tells e's pacer if err is a rejected WebSocket handshake, so that it stops throttling a server that
+// rejects everyone.
 func (e *Endpoint) noteRefusal(err error) {
 	if _, isRefused := errors.AsType[*wsproto.DisagreedError](err); isRefused {
 		e.pacer.Refused()
@@ -227,9 +227,9 @@ func (a Admission) IsQueued(age time.Duration) bool {
 	return !l.pool.o.Unpaced && a.awaitsResponse()
 }
 
-// Observe returns the pacing ticket for a dial that bypasses load balancing, as after a redirect. The dial is not throttled.
-// If addr is an address of the backend uri, the ticket lets it extend its TLS timeout while it waits in that server's listen
-// queue.
+// Observe returns the pacing ticket for a dial that bypasses load balancing, as after a redirect. The dial is not
+// throttled. If addr is an address of the backend uri, the ticket lets it extend its TLS timeout while it waits in that
+// server's listen queue.
 func (p *Pool) Observe(uri string, addr netip.AddrPort) pacing.Ticket {
 	if e := p.listedEndpoint(uri, addr); e != nil && e.hasWindow() {
 		return e.pacer.Observe()
@@ -237,7 +237,8 @@ func (p *Pool) Observe(uri string, addr netip.AddrPort) pacing.Ticket {
 	return pacing.Ticket{}
 }
 
-// listedEndpoint returns the endpoint of the backend uri at addr, or nil if the configuration or the DNS does not list it.
+// listedEndpoint returns the endpoint of the backend uri at addr, or nil if the configuration or the DNS does not list
+// it.
 func (p *Pool) listedEndpoint(uri string, addr netip.AddrPort) *Endpoint {
 	b := p.backendAt(uri)
 	if b == nil {
@@ -258,8 +259,8 @@ func (q *waitQueue) OnRoom(p *pacing.Pacer) {
 	}
 }
 
-// RejectPaced fails the clients that are queued for an overloaded backend with [outage.ErrBackedUp], now and until undo is
-// called. It prepares a rollback to a release without throttling, which would dial them all at once. Clients with
+// RejectPaced fails the clients that are queued for an overloaded backend with [outage.ErrBackedUp], now and until undo
+// is called. It prepares a rollback to a release without throttling, which would dial them all at once. Clients with
 // Request.HealthyOnly keep waiting.
 func (p *Pool) RejectPaced() (undo func()) {
 	q := &p.queue
@@ -279,7 +280,8 @@ func (p *Pool) RejectPaced() (undo func()) {
 	return func() { q.rejectsPaced.Store(false) }
 }
 
-// HasQueuedHandshakes reports whether some clients have no connection yet to an endpoint whose listen queue has just overflowed.
+// HasQueuedHandshakes reports whether some clients have no connection yet to an endpoint whose listen queue has just
+// overflowed.
 func (p *Pool) HasQueuedHandshakes() bool {
 	const recently = 10 * time.Second // by then, any dial that the overflow has delayed has timed out
 	return p.HasPaced() && slices.ContainsFunc(p.Endpoints(), func(e *Endpoint) bool {

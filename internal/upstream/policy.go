@@ -152,8 +152,8 @@ func (c *picker) result() (best candidate, shouldWait bool) {
 	return best, false
 }
 
-// keepBetter replaces c by rival if c is unset or ranks worse. index is the rival's position in the endpoint list, which
-// breaks ties.
+// keepBetter replaces c by rival if c is unset or ranks worse. index is the rival's position in the endpoint list,
+// which breaks ties.
 func (c *candidate) keepBetter(rival candidate, index int) {
 	rival.index = index
 	if c.endpoint == nil || rival.isBetter(c) {
@@ -201,8 +201,8 @@ func (c *picker) rank(e *Endpoint, isDown bool) candidate {
 	return r
 }
 
-// scores returns the load-balancing score of e under policy, and a tie-breaker, before any per-client adjustment. Lower is
-// better.
+// scores returns the load-balancing score of e under policy, and a tie-breaker, before any per-client adjustment. Lower
+// is better.
 func (e *Endpoint) scores(policy Policy, weight float64) (score, tieBreak float64) {
 	switch policy {
 	case RoundRobin:

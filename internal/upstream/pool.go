@@ -38,7 +38,8 @@ type Options struct {
 	RetryDuration time.Duration
 
 	ActiveChecks bool // healthy endpoints are probed too, and must respond
-	// ProbeInterval is the time between probes of an endpoint that is up, and caps the backoff. 0 means 5 s, and no cap.
+	// ProbeInterval is the time between probes of an endpoint that is up, and caps the backoff. 0 means 5 s, and no
+	// cap.
 	ProbeInterval time.Duration
 	ProbeTimeout  time.Duration // the timeout of one probe; 0 means 10 s
 	// ProbeFailures and ProbePasses are the numbers of consecutive active health checks that mark an endpoint down and
@@ -87,8 +88,8 @@ type Pool struct {
 	awaitsLookup  atomic.Bool  // a DNS lookup that a failure has triggered is in progress
 }
 
-// New returns a pool that owns the given backends, and logs their outages. The first pool of a [State] is active at once.
-// A later one must not be used before [Pool.Activate].
+// New returns a pool that owns the given backends, and logs their outages. The first pool of a [State] is active at
+// once. A later one must not be used before [Pool.Activate].
 func New(backends []*Backend, o Options, log *slog.Logger) *Pool {
 	o.MaxBackoff = cmp.Or(o.MaxBackoff, defaultMaxBackoff)
 	if o.State == nil {
@@ -145,8 +146,8 @@ func (p *Pool) backendsNotIn(other *Pool) []*Backend {
 	return slices.DeleteFunc(slices.Clone(p.backends), func(b *Backend) bool { return shared[b.BackendState] })
 }
 
-// backendAt returns the backend with the given URI, or nil. It also accepts the URIs of the internal WebSocket proxy that
-// may share the pool.
+// backendAt returns the backend with the given URI, or nil. It also accepts the URIs of the internal WebSocket proxy
+// that may share the pool.
 func (p *Pool) backendAt(uri string) *Backend {
 	if len(p.backends) != 1 {
 		return p.byURI[uri]
@@ -190,8 +191,8 @@ func (p *Pool) Lookup(uri string, addr netip.AddrPort) *Endpoint {
 // the memory and the status report of a name that rotates quickly.
 const maxAdopted = 1024
 
-// adopt returns an endpoint for addr, an address of b that is in use but not in DNS. It registers the endpoint if necessary,
-// so that status reports show its clients.
+// adopt returns an endpoint for addr, an address of b that is in use but not in DNS. It registers the endpoint if
+// necessary, so that status reports show its clients.
 func (p *Pool) adopt(b *Backend, addr netip.AddrPort) *Endpoint {
 	p.resolving.Lock()
 	defer p.resolving.Unlock()
@@ -245,7 +246,8 @@ type Usage struct {
 	Dequeued   int // clients that have left the wait queue, and are still connecting
 }
 
-// Usage counts the clients that use, are connecting to or wait for the pool's backends. The counts are not read atomically.
+// Usage counts the clients that use, are connecting to or wait for the pool's backends. The counts are not read
+// atomically.
 func (p *Pool) Usage() (u Usage) {
 	for _, e := range p.Endpoints() {
 		_, unanswered := e.pacer.Handshakes.Status()

@@ -56,7 +56,8 @@ func (h *healthChecker) callProbe(e *Endpoint, timeout time.Duration) error {
 	return e.Backend.Probe(ctx, e.Addr)
 }
 
-// record applies the result of a probe to the state, the statistics and the schedule of e. It returns why e has not passed.
+// record applies the result of a probe to the state, the statistics and the schedule of e. It returns why e has not
+// passed.
 func (h *healthChecker) record(e *Endpoint, r probeResult) error {
 	defer h.changed()
 	p, s, err := h.pool(), &e.probe, r.err

@@ -94,7 +94,8 @@ func (q *waitQueue) enqueue(w *waiter) {
 	q.mu.Unlock()
 }
 
-// cancel removes w from the queue, and reports whether it was still waiting. If not, w.notify has been or will be called.
+// cancel removes w from the queue, and reports whether it was still waiting. If not, w.notify has been or will be
+// called.
 func (q *waitQueue) cancel(w *waiter) bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()

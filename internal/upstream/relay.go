@@ -14,8 +14,8 @@ import (
 	"github.com/kzfast/kzfast/internal/util/runclock"
 )
 
-// A pool that can reach none of its endpoints is cut off. It then leases relayed endpoints, to which another member of the
-// cluster connects on its behalf. A relayed endpoint has the same ID as the direct one, so that sticky sessions and
+// A pool that can reach none of its endpoints is cut off. It then leases relayed endpoints, to which another member of
+// the cluster connects on its behalf. A relayed endpoint has the same ID as the direct one, so that sticky sessions and
 // policies work as before, but its own health and idle connections.
 
 // Peers are the other members that can connect to the backends of a pool. The methods must not block.
@@ -47,15 +47,16 @@ const (
 	relayTimeoutCost = 2
 )
 
-// SetPeers lets the pool connect through other gateways of the cluster when it can reach no backend directly. It must be
-// called before the pool is used.
+// SetPeers lets the pool connect through other gateways of the cluster when it can reach no backend directly. It must
+// be called before the pool is used.
 func (p *Pool) SetPeers(peers Peers) { p.peers = peers }
 
 // HasRelay reports whether another member offers to connect to a backend of the pool.
 func (p *Pool) HasRelay() bool { return p.peers != nil && p.peers.Offer() }
 
-// Reachable returns the endpoints to which this gateway can forward connections for other cluster members. It includes a
-// drained one that still serves sticky sessions, except on loopback, where the other members do not know of the drain.
+// Reachable returns the endpoints to which this gateway can forward connections for other cluster members. It includes
+// a drained one that still serves sticky sessions, except on loopback, where the other members do not know of the
+// drain.
 func (p *Pool) Reachable() []*Endpoint {
 	r := p.current()
 	endpoints := slices.Clone(r.endpoints)
@@ -107,8 +108,8 @@ func (p *Pool) isCutOffWithout(isDrained func(*Endpoint) bool) bool {
 	return lacksPath || !reachesDrained
 }
 
-// NeedsRelay reports whether this gateway can reach none of the pool's backends, and has to connect through another cluster
-// member. It is false while the pool is only waiting for its first DNS answer.
+// NeedsRelay reports whether this gateway can reach none of the pool's backends, and has to connect through another
+// cluster member. It is false while the pool is only waiting for its first DNS answer.
 func (p *Pool) NeedsRelay() bool {
 	if !p.isCutOff() {
 		return false
@@ -146,8 +147,8 @@ func (p *Pool) pickOrRelay(l *Lease, policy Policy) (best candidate, shouldWait 
 	return best, shouldWait
 }
 
-// failRelay records a failed connect through another cluster member, and releases the endpoint. It leaves the lease's error
-// alone, so that a client that no member can relay gets the same response as without a cluster.
+// failRelay records a failed connect through another cluster member, and releases the endpoint. It leaves the lease's
+// error alone, so that a client that no member can relay gets the same response as without a cluster.
 func (l *Lease) failRelay(err error) {
 	cost, penalty := 1, refusalPenalty
 	if outage.ResultOf(err) == outage.Timeout {
@@ -161,8 +162,8 @@ func (l *Lease) failRelay(err error) {
 	l.Release()
 }
 
-// FailHandshake records a failed handshake and releases the endpoint, as [Lease.Fail] does for a connect. If the server may
-// have received the request, a retry will not reach the same server by another route through the cluster.
+// FailHandshake records a failed handshake and releases the endpoint, as [Lease.Fail] does for a connect. If the server
+// may have received the request, a retry will not reach the same server by another route through the cluster.
 func (l *Lease) FailHandshake(err error) {
 	if !isConnectError(err) {
 		l.noteReceived()
@@ -209,8 +210,8 @@ func (l *Lease) RelayedTo() netip.AddrPort {
 }
 
 // RestoreRoute attaches the lease to a connection to the backend uri that has survived a binary upgrade. peer is the
-// socket's remote address. If that is a relaying cluster member, relayedTo is the backend's address, and the endpoint cannot
-// be dialed again. Otherwise relayedTo is zero.
+// socket's remote address. If that is a relaying cluster member, relayedTo is the backend's address, and the endpoint
+// cannot be dialed again. Otherwise relayedTo is zero.
 func (l *Lease) RestoreRoute(uri string, peer, relayedTo netip.AddrPort) {
 	if !relayedTo.IsValid() {
 		l.Restore(uri, peer)
@@ -221,9 +222,9 @@ func (l *Lease) RestoreRoute(uri string, peer, relayedTo netip.AddrPort) {
 	l.restoreAt(p.relays.inherit(p.Lookup(uri, netip.AddrPort{}).Backend, Route{Via: peer, Addr: relayedTo}))
 }
 
-// A directCheck probes the backends once more before the first client is relayed through another member. After a backend
-// restarts, one member notices first and offers to relay, although the others could now connect directly too. A WebSocket
-// relayed at that moment would needlessly depend on that member for its whole life.
+// A directCheck probes the backends once more before the first client is relayed through another member. After a
+// backend restarts, one member notices first and offers to relay, although the others could now connect directly too. A
+// WebSocket relayed at that moment would needlessly depend on that member for its whole life.
 type directCheck struct {
 	running atomic.Bool
 	failed  atomic.Pointer[time.Time] // when the latest check failed; nil if none has since other members began to offer relays

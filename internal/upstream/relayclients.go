@@ -6,10 +6,10 @@ import (
 	"time"
 )
 
-// A gateway that cannot reach a backend may connect through another gateway of the cluster, which relays the bytes. Such a
-// path is called a route. A route is retired when it is no longer offered or needed: it gets no new clients, but its
-// connections stay open. This file tracks those connections, for status reports, for drains, and to move their clients when
-// the relaying gateway stops.
+// A gateway that cannot reach a backend may connect through another gateway of the cluster, which relays the bytes.
+// Such a path is called a route. A route is retired when it is no longer offered or needed: it gets no new clients, but
+// its connections stay open. This file tracks those connections, for status reports, for drains, and to move their
+// clients when the relaying gateway stops.
 
 // retiredRouteTTL is the minimum time for which a withdrawn route through another cluster member is remembered. That
 // member withdraws an address as soon as it is drained there, which may be before the same drain reaches this gateway.
@@ -46,8 +46,8 @@ func (t *relayTable) inherit(b *Backend, route Route) *Endpoint {
 	return e
 }
 
-// clientsByMember counts clients by the address of the cluster member that relays them. It also drops old, unused withdrawn
-// routes.
+// clientsByMember counts clients by the address of the cluster member that relays them. It also drops old, unused
+// withdrawn routes.
 func (t *relayTable) clientsByMember() (clients map[netip.AddrPort]int) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -63,7 +63,8 @@ func (t *relayTable) clientsByMember() (clients map[netip.AddrPort]int) {
 	return clients
 }
 
-// each calls visitRoute for every route through another cluster member, including withdrawn ones. The caller must hold t.mu.
+// each calls visitRoute for every route through another cluster member, including withdrawn ones. The caller must hold
+// t.mu.
 func (t *relayTable) each(visitRoute func(*BackendState, *endpointState)) {
 	for key, e := range t.endpoints {
 		visitRoute(key.backend, e.endpointState)
@@ -113,8 +114,8 @@ func (b *Backend) Relayed() (all map[netip.AddrPort]RelayedAddress) {
 	return all
 }
 
-// IsRelayedThrough reports whether client, a connection handler, still reaches its backend over a withdrawn route through
-// one of the given cluster members. It must be called on the client's event loop, as must the functions below.
+// IsRelayedThrough reports whether client, a connection handler, still reaches its backend over a withdrawn route
+// through one of the given cluster members. It must be called on the client's event loop, as must the functions below.
 func IsRelayedThrough(client any, members []netip.AddrPort) bool {
 	return retiredLease(client, members) != nil
 }
@@ -136,8 +137,8 @@ func CanGoDirect(client any, members []netip.AddrPort) bool {
 	return l != nil && l.pool.Healthy()
 }
 
-// retiredLease returns the lease of client if its backend connection is relayed by one of the given cluster members, over a
-// path that takes no new clients. Otherwise it returns nil.
+// retiredLease returns the lease of client if its backend connection is relayed by one of the given cluster members,
+// over a path that takes no new clients. Otherwise it returns nil.
 func retiredLease(client any, members []netip.AddrPort) *Lease {
 	l := leaseOf(client)
 	if l == nil || !l.hasSlot {

@@ -18,13 +18,13 @@ const (
 	// timeoutPenalty is how long a route through another member is avoided after a timeout. It is long, since trying
 	// the route again may cost a client seconds.
 	timeoutPenalty = 10 * time.Second
-	// maxHoldDown caps the hold-down, the time for which relaying continues after the direct path has recovered. The hold-down
-	// is as long as the outage was, so that a flapping path gets no clients.
+	// maxHoldDown caps the hold-down, the time for which relaying continues after the direct path has recovered. The
+	// hold-down is as long as the outage was, so that a flapping path gets no clients.
 	maxHoldDown = 10 * time.Second
 )
 
-// A relayTable holds a service's routes to its backends through other cluster members. New clients use them only while no
-// backend is directly reachable, and for a short hold-down time afterwards.
+// A relayTable holds a service's routes to its backends through other cluster members. New clients use them only while
+// no backend is directly reachable, and for a short hold-down time afterwards.
 type relayTable struct {
 	engaged atomic.Bool               // relaying is on: no backend is directly reachable, or one has only just recovered
 	since   atomic.Pointer[time.Time] // when the first connection of this outage was relayed; nil before that
@@ -68,29 +68,29 @@ type relayState struct {
 	penaltyEnd time.Time   // when the route may be used again after a failure; guarded by relayTable.mu
 }
 
-// newRelayedEndpoint returns an endpoint that reaches b through another cluster member, by r. Its traffic is left out of the
-// per-address statistics.
+// newRelayedEndpoint returns an endpoint that reaches b through another cluster member, by r. Its traffic is left out
+// of the per-address statistics.
 func newRelayedEndpoint(b *Backend, r Route) *Endpoint {
 	e := newEndpoint(b, r.Addr, &meter{stats: b.pool.unlisted().stats})
 	e.relay = &relayState{Route: r}
 	return e
 }
 
-// A RelayStatus says whether a service reaches its backends through other cluster members, through which, and for how many
-// clients.
+// A RelayStatus says whether a service reaches its backends through other cluster members, through which, and for how
+// many clients.
 type RelayStatus struct {
 	Since   time.Time // zero unless clients are being served through other members
 	Members []string  // the members through which new connections go
-	// Clients counts the relayed clients by the cluster address of their member. Some may remain after the direct path has
-	// recovered.
+	// Clients counts the relayed clients by the cluster address of their member. Some may remain after the direct path
+	// has recovered.
 	Clients map[netip.AddrPort]int
 
 	Connections, Failures uint64 // the total numbers of relayed connections and of failed relays
 	Retirements           uint64 // the number of withdrawn routes; when it rises, idle connections over them should be closed
 }
 
-// RelayStatus refreshes the relay table and returns its status. Call it about once a second, so that relaying ends even if
-// no client comes.
+// RelayStatus refreshes the relay table and returns its status. Call it about once a second, so that relaying ends even
+// if no client comes.
 func (p *Pool) RelayStatus() (s RelayStatus) {
 	t := &p.relays
 	if p.isRelayEngaged() || p.shouldEngageRelay() {
@@ -200,8 +200,8 @@ func (t *relayTable) addRoutes(b *Backend, previous map[routeKey]*Endpoint, now 
 	return best
 }
 
-// penalize marks e, a route through another cluster member, down for the time penalty. It is not probed: that member checks
-// the backend.
+// penalize marks e, a route through another cluster member, down for the time penalty. It is not probed: that member
+// checks the backend.
 func (t *relayTable) penalize(e *Endpoint, penalty time.Duration) {
 	t.mu.Lock()
 	defer t.mu.Unlock()

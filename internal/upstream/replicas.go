@@ -79,7 +79,8 @@ func (e *Endpoint) hasWorked() bool {
 	return f.Connections > 0 || f.Connects[outage.OK] > 0 || f.Probes[1] > 0
 }
 
-// Up reports whether the endpoint is not marked down, and has not failed since it last worked. A drained endpoint can be up.
+// Up reports whether the endpoint is not marked down, and has not failed since it last worked. A drained endpoint can
+// be up.
 func (e *Endpoint) Up() bool { return !e.isDown() && e.stats.Up() }
 
 // InRotation reports whether the endpoint is not marked down.
@@ -100,9 +101,9 @@ func (e *Endpoint) hasOther(list []*Endpoint, ok func(*Endpoint) bool) bool {
 	return slices.ContainsFunc(list, func(other *Endpoint) bool { return other.endpointState != e.endpointState && ok(other) })
 }
 
-// failureImpact returns how a failure of e is recorded in the statistics of the endpoint and of its backend. At most one of
-// them logs it. The backend begins no outage while another replica works, since the next client would end that outage
-// at once.
+// failureImpact returns how a failure of e is recorded in the statistics of the endpoint and of its backend. At most
+// one of them logs it. The backend begins no outage while another replica works, since the next client would end that
+// outage at once.
 func (e *Endpoint) failureImpact(isDial bool) (own, backend outage.Impact) {
 	if e.stats == e.Backend.pool.unlisted().stats {
 		return outage.Noted, outage.Logged

@@ -86,8 +86,8 @@ func (p *Pool) isUpToDate(r *resolution) bool {
 	})
 }
 
-// renew rebuilds, stores and returns the pool's endpoint list from the current DNS answers. Endpoints that are in old keep
-// their state.
+// renew rebuilds, stores and returns the pool's endpoint list from the current DNS answers. Endpoints that are in old
+// keep their state.
 func (p *Pool) renew(old *resolution) *resolution {
 	r := p.resolve(old)
 	p.resolved.Store(r)
@@ -96,8 +96,8 @@ func (p *Pool) renew(old *resolution) *resolution {
 	return r
 }
 
-// resolve builds the endpoint list from the current addresses of all backends. Endpoints keep their health and counters from
-// the previous list, old, which may date from before a reload.
+// resolve builds the endpoint list from the current addresses of all backends. Endpoints keep their health and counters
+// from the previous list, old, which may date from before a reload.
 func (p *Pool) resolve(old *resolution) *resolution {
 	r := &resolution{at: time.Now(), byBackend: make([]backendEndpoints, len(p.backends))}
 	known, inUse := make(map[endpointKey]*Endpoint), make(map[*BackendState][]*Endpoint)

@@ -115,8 +115,8 @@ func (l *Lease) MarkStopping() {
 	l.pool.health.markDown(l.endpoint, clientDeclined, minBackoff)
 }
 
-// CountUnserved counts a rejected client in the backend's outage log. err is the error of Acquire or Wait that caused the
-// rejection.
+// CountUnserved counts a rejected client in the backend's outage log. err is the error of Acquire or Wait that caused
+// the rejection.
 func (l *Lease) CountUnserved(err error) {
 	switch {
 	case errors.Is(err, ErrDrained), errors.Is(err, ErrUnhealthy): // the operator has configured these rejections, so they are no outage

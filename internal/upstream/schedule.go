@@ -37,9 +37,9 @@ const (
 	// while the endpoint refuses connections, which costs its server nothing. Clients reconnect within a second or two,
 	// so with one probe per second most of them would go to the first backend that recovers.
 	fastInterval = 250 * time.Millisecond
-	// stormProbeInterval replaces fastInterval for stormProbeTime after an outage of all endpoints has ended. All clients of the
-	// service then reconnect within about a second, so each fastInterval of delay would send a quarter of them to the
-	// first backend that recovered.
+	// stormProbeInterval replaces fastInterval for stormProbeTime after an outage of all endpoints has ended. All
+	// clients of the service then reconnect within about a second, so each fastInterval of delay would send a quarter
+	// of them to the first backend that recovered.
 	stormProbeInterval = 25 * time.Millisecond
 	// stormProbeTime is how long stormProbeInterval applies. It covers the first reconnect attempt of each client.
 	stormProbeTime = 2 * time.Second
@@ -100,8 +100,8 @@ func (h *healthChecker) mayBeRestarting(e *Endpoint, now time.Time) bool {
 	return monotonic.Nanos(now)-since < int64(restartWindow)
 }
 
-// nextProbeAt returns when the next probe of e is due. isAwaited is true if e may be restarting and the service has clients.
-// The caller must hold h.mu.
+// nextProbeAt returns when the next probe of e is due. isAwaited is true if e may be restarting and the service has
+// clients. The caller must hold h.mu.
 func (h *healthChecker) nextProbeAt(e *Endpoint, isAwaited bool) time.Time {
 	s := &e.probe
 	switch {

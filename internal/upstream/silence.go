@@ -47,7 +47,8 @@ func (p *Pool) RelaysThrough(addr netip.AddrPort) bool {
 	})
 }
 
-// ShouldFailOver reports whether e is down or has left the pool, and its clients can use another endpoint or a relay instead.
+// ShouldFailOver reports whether e is down or has left the pool, and its clients can use another endpoint or a relay
+// instead.
 func (p *Pool) ShouldFailOver(e *Endpoint) bool {
 	r := p.current()
 	inUse, isDown := r.endpoints, e.isDown()
@@ -67,9 +68,9 @@ func (p *Pool) ShouldFailOver(e *Endpoint) bool {
 	return p.Healthy() || p.HasRelay()
 }
 
-// MarkDownIfSilent checks whether e is unreachable, after one of its connections has stopped getting TCP ACKs. It repeats the
-// DNS lookup, and marks e down unless its host responds on another connection or to a probe. silentFor returns the time
-// since the last ACK from an address. MarkDownIfSilent blocks for a few seconds.
+// MarkDownIfSilent checks whether e is unreachable, after one of its connections has stopped getting TCP ACKs. It
+// repeats the DNS lookup, and marks e down unless its host responds on another connection or to a probe. silentFor
+// returns the time since the last ACK from an address. MarkDownIfSilent blocks for a few seconds.
 func (p *Pool) MarkDownIfSilent(ctx context.Context, e *Endpoint, silentFor func(netip.AddrPort) time.Duration) {
 	p.lookUpAgain(e)
 	var probes sync.WaitGroup
@@ -83,7 +84,8 @@ func (p *Pool) MarkDownIfSilent(ctx context.Context, e *Endpoint, silentFor func
 		}
 	case <-time.After(testUnusedAfter):
 	}
-	// Our own network may have failed. Endpoints without clients have no connection that would show it, so probe them too.
+	// Our own network may have failed. Endpoints without clients have no connection that would show it, so probe them
+	// too.
 	for _, other := range p.Endpoints() {
 		if other.Leases() == 0 {
 			probes.Go(func() { p.markIfUnreachable(ctx, other, silentFor) })

@@ -66,8 +66,8 @@ func (p *Pool) Snapshot() (s *Snapshot, unavailable bool) {
 	return s, p.health.unavailable
 }
 
-// Restore loads the health and statistics that were saved before a binary upgrade. With active health checks, endpoints that
-// s does not know count as untested until their first probe. It must be called before Start.
+// Restore loads the health and statistics that were saved before a binary upgrade. With active health checks, endpoints
+// that s does not know count as untested until their first probe. It must be called before Start.
 func (p *Pool) Restore(s *Snapshot) {
 	stats, down, tested := make(map[EndpointSnapshot][]outage.KeptBackEnd), make(map[EndpointSnapshot]bool), make(map[EndpointSnapshot]bool)
 	for _, k := range s.Stats {
@@ -110,8 +110,8 @@ func (p *Pool) restoreHandshakes(list []EndpointHandshakes) {
 	}
 }
 
-// RestoreAvailability sets whether all backends were down before a binary upgrade, so that they need no probe at startup. It
-// must be called before Start.
+// RestoreAvailability sets whether all backends were down before a binary upgrade, so that they need no probe at
+// startup. It must be called before Start.
 func (p *Pool) RestoreAvailability(unavailable bool) {
 	h, endpoints := &p.health, p.Endpoints()
 	h.mu.Lock()
@@ -154,8 +154,8 @@ func WaitStartToWallClock(start time.Time) time.Time {
 	return now.Add(start.Sub(runclock.FromReal(now)))
 }
 
-// WaitStartFromWallClock converts the start of a wait from the wall-clock time in a snapshot to this process's timeout clock
-// (package runclock).
+// WaitStartFromWallClock converts the start of a wait from the wall-clock time in a snapshot to this process's timeout
+// clock (package runclock).
 func WaitStartFromWallClock(saved time.Time) time.Time {
 	now := time.Now()
 	return runclock.FromReal(now).Add(saved.Sub(now))

@@ -9,11 +9,11 @@ import (
 
 // While a backend is frozen, clients pile up in the wait queue. When it resumes, the oldest are about to time out.
 // Connecting them would waste the backend's work, make the other clients late too, and start a storm of retries. So the
-// queue delays the oldest clients until they disconnect, or outlast the typical client timeout, or the backend proves fast
-// enough for all.
+// queue delays the oldest clients until they disconnect, or outlast the typical client timeout, or the backend proves
+// fast enough for all.
 
-// A stall counts the queued clients that have given up since a throttled backend last accepted a connection. It is guarded
-// by waitQueue.mu.
+// A stall counts the queued clients that have given up since a throttled backend last accepted a connection. It is
+// guarded by waitQueue.mu.
 type stall struct {
 	began             time.Time
 	clientTimeouts    int           // the clients that both arrived and gave up during this stall
@@ -21,7 +21,8 @@ type stall struct {
 	lastClientTimeout time.Time
 }
 
-// noteClientTimeout records that a client has disconnected while queued for a stalled backend. since is when it began to wait.
+// noteClientTimeout records that a client has disconnected while queued for a stalled backend. since is when it began
+// to wait.
 func (s *stall) noteClientTimeout(since time.Time) {
 	if waited := time.Since(since); waited >= pacing.MaxQueueDelay && since.After(s.began) {
 		s.clientTimeouts, s.waited, s.lastClientTimeout = s.clientTimeouts+1, s.waited+waited, time.Now()
@@ -131,8 +132,8 @@ func (q *waitQueue) beginRecovery(r *recovery) {
 	q.recovery.Store(r)
 }
 
-// noteResponse counts a response from the backend of p. If clients are being delayed because it was frozen, it releases them
-// once the response rate suffices to serve all in time. Otherwise it costs one atomic load.
+// noteResponse counts a response from the backend of p. If clients are being delayed because it was frozen, it releases
+// them once the response rate suffices to serve all in time. Otherwise it costs one atomic load.
 func (q *waitQueue) noteResponse(p *pacing.Pacer) {
 	r := q.recovery.Load()
 	if r == nil || r.pacer != p {
@@ -216,7 +217,8 @@ func (a Admission) RecordWastedReply() {
 	q.patience.GiveUp(pacing.MaxQueueDelay)
 }
 
-// noteClientTimeout records that a client has disconnected while waiting for a backend's response, which is a sign of overload.
+// noteClientTimeout records that a client has disconnected while waiting for a backend's response, which is a sign of
+// overload.
 func (q *waitQueue) noteClientTimeout() {
 	q.mu.Lock()
 	defer q.mu.Unlock()

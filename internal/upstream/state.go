@@ -112,8 +112,8 @@ func (p *Pool) EndReview() {
 	p.queue.dispatch()
 }
 
-// nextPool returns the pool that l should use after a configuration reload: the newest pool if it can serve this client, and
-// otherwise l's present pool.
+// nextPool returns the pool that l should use after a configuration reload: the newest pool if it can serve this
+// client, and otherwise l's present pool.
 func (l *Lease) nextPool() *Pool {
 	if l.retry != nil && l.retry.bound != nil { // the endpoint that Lease.Bind has fixed belongs to this pool
 		return l.pool
@@ -190,14 +190,15 @@ func (q *waitQueue) migrate(w *waiter, p *Pool) bool {
 	return true
 }
 
-// orphanStats holds the statistics of connections that belong to no current endpoint of a service. Most services never have
-// any.
+// orphanStats holds the statistics of connections that belong to no current endpoint of a service. Most services never
+// have any.
 type orphanStats struct {
 	removed  *BackendState // shared by all backends that a reload has removed while they had clients
 	unlisted meter         // shared by all endpoints that the pool does not list; never reported
 }
 
-// ensureOrphanStats returns the statistics for connections to removed backends and unknown addresses, creating them on first use.
+// ensureOrphanStats returns the statistics for connections to removed backends and unknown addresses, creating them on
+// first use.
 func (s *State) ensureOrphanStats() *orphanStats {
 	if s.orphans.Load() == nil {
 		created := &orphanStats{removed: NewBackendState(s.active.Load().log, "a former backend")}
@@ -210,7 +211,8 @@ func (s *State) ensureOrphanStats() *orphanStats {
 
 func (s *State) unlisted() *meter { return &s.ensureOrphanStats().unlisted }
 
-// updateOrphanLogger makes removed backends log to the active pool's logger, or ends their logging if that pool has stopped.
+// updateOrphanLogger makes removed backends log to the active pool's logger, or ends their logging if that pool has
+// stopped.
 func (s *State) updateOrphanLogger() {
 	switch x := s.orphans.Load(); {
 	case x == nil:

@@ -29,9 +29,9 @@ func (l *Lease) Responded(status int) {
 	}
 }
 
-// RetryElsewhere reports whether a request should be retried at another endpoint because status is in Options.RetryStatus.
-// If so, it releases the lease, and the caller must start a new attempt. The caller must have checked [Pool.MayResend].
-// Sticky clients are never moved.
+// RetryElsewhere reports whether a request should be retried at another endpoint because status is in
+// Options.RetryStatus. If so, it releases the lease, and the caller must start a new attempt. The caller must have
+// checked [Pool.MayResend]. Sticky clients are never moved.
 func (l *Lease) RetryElsewhere(status int) bool {
 	isAlternative := func(e *Endpoint) bool {
 		return !e.isSameServer(l.endpoint) && !e.isDown() && !e.Drained() && !l.retry.hasSkipped(e)
@@ -61,8 +61,8 @@ const (
 	failingPenalty = 1 << 40
 )
 
-// streakOf returns e's count of consecutive 5xx responses to handshakes or to plain requests, whichever l is for. A server
-// may serve its pages, and fail its WebSockets.
+// streakOf returns e's count of consecutive 5xx responses to handshakes or to plain requests, whichever l is for. A
+// server may serve its pages, and fail its WebSockets.
 func (e *Endpoint) streakOf(l *Lease) *errorStreak {
 	if l.Admission().isHandshake() && !l.Admission().isSubrequest() {
 		return &e.handshakeErrors
@@ -95,7 +95,7 @@ func (s *errorStreak) isSkipped(p *Pool) bool {
 // before. A failed connect does not count as sending.
 func (p *Pool) MayResend(isResend bool) bool { return !isResend || !p.o.ResendOnce }
 
-// ResendsElsewhere reports whether a request that failed on a reused connection should be resent to a different endpoint.
-// That is safer if only one resend is allowed, since the server may be shutting down. [InOrder] is exempt, because a
-// closed idle connection is no reason to use a standby.
+// ResendsElsewhere reports whether a request that failed on a reused connection should be resent to a different
+// endpoint. That is safer if only one resend is allowed, since the server may be shutting down. [InOrder] is exempt,
+// because a closed idle connection is no reason to use a standby.
 func (p *Pool) ResendsElsewhere() bool { return p.o.ResendOnce && p.o.Policy != InOrder }

@@ -48,13 +48,13 @@ type Request struct {
 	NewSession bool   // the client has no session yet, and gets the endpoint with the fewest leases
 	// HealthyOnly makes the client wait for an endpoint to recover, rather than try one that is down.
 	HealthyOnly bool
-	// Framed is set for the clients of a proxy service, which decodes WebSocket frames, and not for those of an http.proxy. It
-	// tells the two apart when they share a pool; see [View].
+	// Framed is set for the clients of a proxy service, which decodes WebSocket frames, and not for those of an
+	// http.proxy. It tells the two apart when they share a pool; see [View].
 	Framed bool
 }
 
-// RequestOf returns the routing parameters for the request c from the client at addr: its hash key, and the endpoint that
-// its sticky cookie or session header names, if any.
+// RequestOf returns the routing parameters for the request c from the client at addr: its hash key, and the endpoint
+// that its sticky cookie or session header names, if any.
 func (s Sticky) RequestOf(addr netip.Addr, c *session.Request) (r Request) {
 	value, fields := s.valueOf(c), c.Fields
 	if len(value) > 0 {
@@ -216,8 +216,9 @@ const (
 	pinDigits = 16
 )
 
-// ForClient returns the value to send to the client for the response header f from the server at addr. It prefixes a session
-// ID with that server's ID (the pin), so that later requests are routed back there. Other headers are unchanged.
+// ForClient returns the value to send to the client for the response header f from the server at addr. It prefixes a
+// session ID with that server's ID (the pin), so that later requests are routed back there. Other headers are
+// unchanged.
 func (s *Sticky) ForClient(f http1.Field, addr netip.AddrPort) []byte {
 	if !s.isSessionHeader(f) || len(f.Value) == 0 {
 		return f.Value
@@ -269,9 +270,9 @@ func (p *Pool) RoutingChanged() time.Time { return monotonic.Time(p.routingChang
 
 func (s *State) noteRoutingChange() { s.routingChanged.Store(monotonic.Now()) }
 
-// RebalanceTarget returns the backend that the key of client now hashes to, if the client is a [Leaseholder] connected to a
-// different endpoint of the pool. Otherwise it returns nil. The client's own endpoint stays a candidate even while it is
-// down or drained. RebalanceTarget must be called on the client's event loop.
+// RebalanceTarget returns the backend that the key of client now hashes to, if the client is a [Leaseholder] connected
+// to a different endpoint of the pool. Otherwise it returns nil. The client's own endpoint stays a candidate even while
+// it is down or drained. RebalanceTarget must be called on the client's event loop.
 func (p *Pool) RebalanceTarget(client any) *Backend {
 	l := leaseOf(client)
 	if l == nil {

@@ -56,14 +56,15 @@ func (e *Endpoint) hasFailed() bool {
 // 1/overloadDivisor of the connect timeout.
 const overloadDivisor = 2
 
-// isOverloaded reports whether err is a timeout at an endpoint to which other clients still connect. Only the second half
-// of the timeout counts, since even a hung server's kernel accepts connections until its listen queue is full.
+// isOverloaded reports whether err is a timeout at an endpoint to which other clients still connect. Only the second
+// half of the timeout counts, since even a hung server's kernel accepts connections until its listen queue is full.
 func (p *Pool) isOverloaded(e *Endpoint, err error) bool {
 	return outage.ResultOf(err) == outage.Timeout && e.connectedWithin(p.connectTimeout/overloadDivisor) && !p.ShouldFailOver(e)
 }
 
-// timedOutUnderLoad reports whether a health probe, started at began, has timed out with err only because e is busy: clients have
-// connected meanwhile, or the probe was waiting in a listen queue from which the server is still accepting.
+// timedOutUnderLoad reports whether a health probe, started at began, has timed out with err only because e is busy:
+// clients have connected meanwhile, or the probe was waiting in a listen queue from which the server is still
+// accepting.
 func (e *Endpoint) timedOutUnderLoad(err error, began time.Time) bool {
 	if isConnectTimeout(err) {
 		return e.connectedWithin(time.Since(began))

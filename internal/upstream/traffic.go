@@ -102,8 +102,8 @@ func (m *meter) sample(now time.Time) {
 	}
 }
 
-// connected counts a new connection that took elapsed to establish. isInView says that it belongs to the internal WebSocket
-// proxy that shares the pool, whose connects are left out of the backend's own statistics.
+// connected counts a new connection that took elapsed to establish. isInView says that it belongs to the internal
+// WebSocket proxy that shares the pool, whose connects are left out of the backend's own statistics.
 func (e *Endpoint) connected(elapsed time.Duration, isInView bool) {
 	if e.IsRelayed() { // a relay says nothing about the direct path, which the statistics describe
 		e.opened()
@@ -204,7 +204,8 @@ func (e *Endpoint) Lost(err error, clients int) {
 	e.Failed(err, clients)
 }
 
-// Failed records a failure that is neither a failed connect nor a broken connection, and how many clients it has affected.
+// Failed records a failure that is neither a failed connect nor a broken connection, and how many clients it has
+// affected.
 func (e *Endpoint) Failed(err error, clients int) { e.recordFailure(err, clients, false) }
 
 func (e *Endpoint) recordFailure(err error, clients int, isDial bool) {

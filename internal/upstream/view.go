@@ -9,17 +9,18 @@ import (
 )
 
 // A View lets a second service use a pool. An http.proxy that has to decode its WebSockets, to resume them or hand them
-// over, passes them to an internal proxy service. That proxy shares the pool's health, drains, policy and wait queue. Its
-// leases have Request.Framed.
+// over, passes them to an internal proxy service. That proxy shares the pool's health, drains, policy and wait queue.
+// Its leases have Request.Framed.
 type View struct {
 	Owner any      // the WebSocket proxy service, which Lease.Owner returns for that proxy's clients
 	URIs  []string // the proxy's URI for each backend of the pool
-	// SeparateLimits gives the WebSocket proxy its own connection and rate limits, of the same size as the http.proxy's.
+	// SeparateLimits gives the WebSocket proxy its own connection and rate limits, of the same size as the
+	// http.proxy's.
 	SeparateLimits bool
 }
 
-// SetView shares the pool with a second service, the internal WebSocket proxy that v describes. It must be called before the
-// pool is used.
+// SetView shares the pool with a second service, the internal WebSocket proxy that v describes. It must be called
+// before the pool is used.
 func (p *Pool) SetView(v View) {
 	p.view = v
 	for i, b := range p.backends {
@@ -33,20 +34,21 @@ func (p *Pool) SetView(v View) {
 
 func (p *Pool) hasView() bool { return p.view.Owner != nil }
 
-// ViewStats returns the backend's statistics for the internal WebSocket proxy that shares the pool (see [View]), or nil if
-// there has never been one. The backend's own statistics include that proxy's open connections, but not its connects.
+// ViewStats returns the backend's statistics for the internal WebSocket proxy that shares the pool (see [View]), or nil
+// if there has never been one. The backend's own statistics include that proxy's open connections, but not its
+// connects.
 func (b *BackendState) ViewStats() *Stats { return b.viewStats.Load() }
 
-// ViewSummary returns the backend's statistics, counting only the connections of the internal WebSocket proxy that shares
-// the pool.
+// ViewSummary returns the backend's statistics, counting only the connections of the internal WebSocket proxy that
+// shares the pool.
 func (b *Backend) ViewSummary() outage.Summary {
 	f, share := b.Summary(), b.ViewStats().Summary()
 	f.URI, f.Connections, f.Connects = share.URI, share.Connections, share.Connects
 	return f
 }
 
-// OwnSummary returns the backend's statistics without the connections of the internal WebSocket proxy that may share the
-// pool.
+// OwnSummary returns the backend's statistics without the connections of the internal WebSocket proxy that may share
+// the pool.
 func (b *Backend) OwnSummary() outage.Summary {
 	f := b.Summary()
 	if share := b.ViewStats(); share != nil {
@@ -55,8 +57,8 @@ func (b *Backend) OwnSummary() outage.Summary {
 	return f
 }
 
-// TotalSummary returns the backend's statistics, summed over the service and the internal WebSocket proxy that may share its
-// pool.
+// TotalSummary returns the backend's statistics, summed over the service and the internal WebSocket proxy that may
+// share its pool.
 func (b *Backend) TotalSummary() outage.Summary {
 	f := b.Summary()
 	if share := b.ViewStats(); share != nil {
@@ -70,16 +72,16 @@ func (b *Backend) TotalSummary() outage.Summary {
 // isInView reports whether the lease belongs to the internal WebSocket proxy that shares the pool; see [View].
 func (l *Lease) isInView() bool { return l.framed && l.pool.hasView() }
 
-// countInView applies event to the separate statistics of the WebSocket proxy that shares the pool, if the lease belongs to
-// that proxy.
+// countInView applies event to the separate statistics of the WebSocket proxy that shares the pool, if the lease
+// belongs to that proxy.
 func (l *Lease) countInView(event func(*Stats)) {
 	if stats := l.Backend().ViewStats(); stats != nil && l.isInView() {
 		event(stats)
 	}
 }
 
-// Owner returns the service that dials backends for this lease. After a wait or a failed attempt, a configuration reload may
-// have replaced the service that created the lease.
+// Owner returns the service that dials backends for this lease. After a wait or a failed attempt, a configuration
+// reload may have replaced the service that created the lease.
 func (l *Lease) Owner() any {
 	if l.isInView() {
 		return l.pool.view.Owner
@@ -95,9 +97,9 @@ func (l *Lease) URI() string {
 	return l.Backend().URI
 }
 
-// ViewSnapshot saves the endpoints' health for the pool's view: the internal WebSocket proxy that shares the pool, and knows
-// its backends under other URIs. A rollback to release 1.3.0 or earlier needs this second snapshot, because that proxy has a
-// pool of its own there.
+// ViewSnapshot saves the endpoints' health for the pool's view: the internal WebSocket proxy that shares the pool, and
+// knows its backends under other URIs. A rollback to release 1.3.0 or earlier needs this second snapshot, because that
+// proxy has a pool of its own there.
 func (p *Pool) ViewSnapshot() *Snapshot {
 	s, _ := p.Snapshot()
 	s.Stats, s.Handshakes = nil, nil
@@ -109,8 +111,8 @@ func (p *Pool) ViewSnapshot() *Snapshot {
 	return s
 }
 
-// RestoreView marks the endpoints down that were down before a binary upgrade, according to s, the snapshot of the internal
-// WebSocket proxy that shares the pool. It must be called before Start.
+// RestoreView marks the endpoints down that were down before a binary upgrade, according to s, the snapshot of the
+// internal WebSocket proxy that shares the pool. It must be called before Start.
 func (p *Pool) RestoreView(s *Snapshot) {
 	var down []EndpointSnapshot
 	for _, e := range s.Places {
@@ -137,6 +139,6 @@ func (q *waitQueue) mayServeOtherKind(blocked *waiter) bool {
 	})
 }
 
-// WaitingFramed returns how many queued clients belong to a proxy service, which decodes WebSocket frames, rather than an
-// http.proxy.
+// WaitingFramed returns how many queued clients belong to a proxy service, which decodes WebSocket frames, rather than
+// an http.proxy.
 func (p *Pool) WaitingFramed() int { return int(p.queue.framed.Load()) }

@@ -45,8 +45,8 @@ func (w *waiter) timeoutError() error {
 // timeFrom returns the time from t until the waiter's deadline. t must come from [time.Now], not from package runclock.
 func (w *waiter) timeFrom(t time.Time) time.Duration { return w.deadline().Sub(runclock.FromReal(t)) }
 
-// mayDialAt reports whether a throttled client may dial now: its delay is over, and its deadline has not passed. Without
-// the second check, a client whose connects are always dropped would retry forever.
+// mayDialAt reports whether a throttled client may dial now: its delay is over, and its deadline has not passed.
+// Without the second check, a client whose connects are always dropped would retry forever.
 func (w *waiter) mayDialAt(now time.Time) bool {
 	return !now.Before(w.notBefore) && runclock.Until(w.deadline()) > 0
 }

@@ -10,8 +10,9 @@ import (
 	"time"
 )
 
-// In a container without a writable directory, a gateway has no admin socket. Its HEALTHCHECK then uses an abstract socket,
-// which needs no file. Any process in the container's network namespace can connect to it, so it serves only probes.
+// In a container without a writable directory, a gateway has no admin socket. Its HEALTHCHECK then uses an abstract
+// socket, which needs no file. Any process in the container's network namespace can connect to it, so it serves only
+// probes.
 
 // ListenForProbes opens the abstract socket of a gateway that could not open its admin socket at path.
 func ListenForProbes(path string) (net.Listener, error) {

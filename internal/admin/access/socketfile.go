@@ -162,8 +162,8 @@ func removeStale(path string) error {
 	return os.Remove(path)
 }
 
-// ensurePrivateDir creates the directory of a socket if it is missing. It refuses a directory that other users can write to,
-// since they could replace the socket with their own.
+// ensurePrivateDir creates the directory of a socket if it is missing. It refuses a directory that other users can
+// write to, since they could replace the socket with their own.
 func ensurePrivateDir(dir string) error {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return err

@@ -9,8 +9,8 @@ import (
 	"github.com/kzfast/kzfast/internal/util/throttle"
 )
 
-// scrapeErrorLogger is a [promhttp.Logger] that logs failed scrapes. It logs at most one line a minute, since anybody can
-// request the metrics and disconnect.
+// scrapeErrorLogger is a [promhttp.Logger] that logs failed scrapes. It logs at most one line a minute, since anybody
+// can request the metrics and disconnect.
 type scrapeErrorLogger struct {
 	log   *slog.Logger // nil discards the lines
 	lines throttle.Throttle

@@ -52,8 +52,8 @@ func (x *Exporter) Snapshot() []KeptSeries { return x.limiter.snapshot(Read(x.so
 // called before the first scrape. The values themselves are restored by a [Baseline].
 func (x *Exporter) Restore(before []KeptSeries) { x.limiter.restore(before) }
 
-// A gatherer joins our metrics with those of the process. It bypasses [prometheus.Registry], whose channels and checks for
-// each series cost several times as much as all the rest.
+// A gatherer joins our metrics with those of the process. It bypasses [prometheus.Registry], whose channels and checks
+// for each series cost several times as much as all the rest.
 type gatherer struct {
 	panics  *panics.Catcher
 	sources []Source

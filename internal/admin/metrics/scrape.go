@@ -86,8 +86,8 @@ func (s *scrape) insert(m *Metric, key string, labels []string) *series {
 	return v
 }
 
-// toValidUTF8 replaces invalid UTF-8 in labels. Prometheus rejects it, and labels such as the names in certificates come
-// from outside.
+// toValidUTF8 replaces invalid UTF-8 in labels. Prometheus rejects it, and labels such as the names in certificates
+// come from outside.
 func toValidUTF8(labels []string) []string {
 	if !slices.ContainsFunc(labels, func(l string) bool { return !utf8.ValidString(l) }) {
 		return labels

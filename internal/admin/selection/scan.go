@@ -56,7 +56,8 @@ func NewScan(v url.Values, now time.Time) (s *Scan, err error) {
 	return s, nil
 }
 
-// maxExamined bounds the sessions examined for one page, so that a filter with few matches still gets a timely response.
+// maxExamined bounds the sessions examined for one page, so that a filter with few matches still gets a timely
+// response.
 const maxExamined = 50_000
 
 // Add adds a session to the page if it matches, and reports whether the scan should continue.

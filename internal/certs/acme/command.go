@@ -38,8 +38,8 @@ func (c *command) shareQueue(previous *command) {
 	c.running, c.starting = previous.running, previous.starting
 }
 
-// HoldCommands keeps the DNS command from starting until release is called. During an upgrade, it would inherit the sockets
-// that are meant for the new process. A command that is already running goes on.
+// HoldCommands keeps the DNS command from starting until release is called. During an upgrade, it would inherit the
+// sockets that are meant for the new process. A command that is already running goes on.
 func (m *Manager) HoldCommands() (release func()) {
 	c := m.issuer.command
 	c.starting <- struct{}{}
@@ -57,8 +57,8 @@ func (c *command) start(ctx context.Context, cmd *exec.Cmd) error {
 	return cmd.Start()
 }
 
-// run calls the program without a shell. When ctx or the timeout ends, it kills the program and its children. Output may
-// hold credentials, so it goes to the log and not into the error, which other members and the admin API repeat.
+// run calls the program without a shell. When ctx or the timeout ends, it kills the program and its children. Output
+// may hold credentials, so it goes to the log and not into the error, which other members and the admin API repeat.
 func (c *command) run(ctx context.Context, action string, r txtRecord) error {
 	select {
 	case c.running <- struct{}{}:

@@ -34,8 +34,8 @@ func (o *Options) attemptLimit() time.Duration {
 	return lookLimit + 4*o.dnsTimeout() // three runs of the command, and the propagation
 }
 
-// A dnsSolver answers the DNS-01 challenge of one order, while its member holds the host's lock. The record's name derives
-// from the configured host, never from what the CA or a client sends.
+// A dnsSolver answers the DNS-01 challenge of one order, while its member holds the host's lock. The record's name
+// derives from the configured host, never from what the CA or a client sends.
 type dnsSolver struct {
 	*issuer
 	host   string

@@ -52,11 +52,12 @@ func newIssuer(o *Options, s *storage, b *board) *issuer {
 	}
 }
 
-// maxResponseBytes is the most bytes read from a response. acmez reads a whole response into memory, and the directory URL
-// could lead anywhere.
+// maxResponseBytes is the most bytes read from a response. acmez reads a whole response into memory, and the directory
+// URL could lead anywhere.
 const maxResponseBytes = 1 << 20
 
-// A boundedTransport transport truncates responses to maxResponseBytes bytes, and lets the request's attempt observe each response.
+// A boundedTransport transport truncates responses to maxResponseBytes bytes, and lets the request's attempt observe
+// each response.
 type boundedTransport struct{ http.RoundTripper }
 
 // RoundTrip implements [http.RoundTripper].
@@ -139,8 +140,8 @@ func (i *issuer) newClient() *acme.Client {
 	return &acme.Client{Directory: i.o.Directory, HTTPClient: i.client, UserAgent: "kzfast"}
 }
 
-// previousCertificate returns the certificate that the new one replaces, or nil. CAs may exempt an order that names its predecessor
-// from their rate limits (RFC 9773 §5).
+// previousCertificate returns the certificate that the new one replaces, or nil. CAs may exempt an order that names its
+// predecessor from their rate limits (RFC 9773 §5).
 func (i *issuer) previousCertificate(ctx context.Context, c *acme.Client, r *x509.CertificateRequest) *x509.Certificate {
 	if d, err := c.GetDirectory(ctx); err != nil || d.RenewalInfo == "" || len(r.DNSNames) != 1 {
 		return nil

@@ -44,7 +44,8 @@ func resolverAt(address string, names *net.Resolver) *net.Resolver {
 	}}
 }
 
-// recordName returns the FQDN at which the CA will find the TXT record of host. A CNAME record may delegate it to another zone.
+// recordName returns the FQDN at which the CA will find the TXT record of host. A CNAME record may delegate it to
+// another zone.
 func (v dnsView) recordName(ctx context.Context, host string) string {
 	ctx, cancel := context.WithTimeout(ctx, queryTimeout)
 	defer cancel()

@@ -65,8 +65,8 @@ func (s *storage) isHeld(ctx context.Context, name string) bool {
 	return false
 }
 
-// removeDamagedLock removes an abandoned lock file that certmagic would never find stale: one that it cannot parse, or that is
-// dated in the future.
+// removeDamagedLock removes an abandoned lock file that certmagic would never find stale: one that it cannot parse, or
+// that is dated in the future.
 func (s *storage) removeDamagedLock(ctx context.Context, name string) error {
 	key := lockKey(name)
 	var lock lockTimes

@@ -11,8 +11,8 @@ import (
 	"github.com/kzfast/kzfast/internal/util/throttle"
 )
 
-// A replica is this member's copy of the cluster's certificates. It includes hosts that only other members serve, so that
-// their replacements need no new order. It never touches the disk.
+// A replica is this member's copy of the cluster's certificates. It includes hosts that only other members serve, so
+// that their replacements need no new order. It never touches the disk.
 type replica struct {
 	o        *Options
 	log      *slog.Logger
@@ -55,8 +55,8 @@ func newReplica(o *Options, log *slog.Logger, b *board) *replica {
 	return r
 }
 
-// Inherit copies the certificates and schedules that the Manager of the previous configuration holds in memory, and joins its queue of
-// DNS commands. Call it before Start.
+// Inherit copies the certificates and schedules that the Manager of the previous configuration holds in memory, and
+// joins its queue of DNS commands. Call it before Start.
 func (m *Manager) Inherit(previous *Manager) {
 	m.issuer.command.shareQueue(previous.issuer.command)
 	if m.o.Directory == previous.o.Directory {

@@ -22,7 +22,8 @@ const (
 // spreads the next four waits over the rest of the hour, and each of those, with its order, must fit into 15 minutes.
 const (
 	firstRevalidation = 2 * time.Minute
-	// otherChallengeWait applies if another type of challenge may work, as behind a load balancer that forwards only port 80.
+	// otherChallengeWait applies if another type of challenge may work, as behind a load balancer that forwards only
+	// port 80.
 	otherChallengeWait = 20 * time.Second
 )
 
@@ -43,8 +44,9 @@ const (
 	scheduleLifetime = 100 * 24 * time.Hour
 )
 
-// A schedule says when and how the cluster may next ask the CA for a host's certificate. The member that has won the election
-// changes it, and all members keep the latest. Other releases read it from responses and files, so fields may only be added.
+// A schedule says when and how the cluster may next ask the CA for a host's certificate. The member that has won the
+// election changes it, and all members keep the latest. Other releases read it from responses and files, so fields may
+// only be added.
 type schedule struct {
 	Changed   time.Time `json:"changed"`
 	Next      time.Time `json:"next,omitzero"`       // no order starts earlier
@@ -73,8 +75,8 @@ func (s schedule) earliest(t time.Time) time.Time {
 	return t
 }
 
-// afterInterruptedValidation returns s with a validation whose result is unknown. The CA may count it as failed, but it is
-// no sign that the next one will fail.
+// afterInterruptedValidation returns s with a validation whose result is unknown. The CA may count it as failed, but it
+// is no sign that the next one will fail.
 func (s schedule) afterInterruptedValidation() schedule {
 	s = s.counting(time.Now().Add(validationTime))
 	s.Next = s.earliest(time.Now().Add(interruptionWait))

@@ -102,7 +102,8 @@ func (t *talk) lost(before *inventory, v api.Reload) (int, error) {
 	return max(lost, v.Closed[api.NotTakenOver]), err // sessions that were not taken over count as ended above, so include them here
 }
 
-// unlinkedMembers returns the members that accept connections but have no link to this one, except those that left or are paused.
+// unlinkedMembers returns the members that accept connections but have no link to this one, except those that left or
+// are paused.
 func (t *talk) unlinkedMembers(members []api.Member) (names []string) {
 	c, err := get[api.Cluster](t.gateway, "cluster", nil)
 	for _, m := range members {

@@ -24,8 +24,8 @@ type counter struct {
 	keys     io.Writer // receives the keys that clients press
 }
 
-// ServeCounter serves WebSockets at address until ctx ends, then hands its clients over to the next counter. When a client
-// presses a demo key by sending "/key b", that line is written to keys.
+// ServeCounter serves WebSockets at address until ctx ends, then hands its clients over to the next counter. When a
+// client presses a demo key by sending "/key b", that line is written to keys.
 func ServeCounter(ctx context.Context, address string, keys io.Writer) error {
 	l, err := new(net.ListenConfig).Listen(ctx, "tcp", address)
 	if err != nil {

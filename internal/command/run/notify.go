@@ -12,14 +12,14 @@ import (
 // notifyTime is how long the gateway waits for a service manager whose socket is full.
 const notifyTime = 250 * time.Millisecond
 
-// A serviceManager sends state notifications to systemd, if it has started this process with Type=notify-reload. Calls of its
-// methods must not overlap.
+// A serviceManager sends state notifications to systemd, if it has started this process with Type=notify-reload. Calls
+// of its methods must not overlap.
 type serviceManager struct {
 	sent <-chan struct{} // closed when the latest message has been sent; nil before the first
 }
 
-// notify sends the service's state and a status line. If the socket is full, the message is sent in the background, after
-// all earlier ones.
+// notify sends the service's state and a status line. If the socket is full, the message is sent in the background,
+// after all earlier ones.
 func (m *serviceManager) notify(state, status string) {
 	if state == daemon.SdNotifyReloading {
 		state += "\n" + strings.TrimSpace(daemon.SdNotifyMonotonicUsec())

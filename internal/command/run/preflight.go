@@ -33,8 +33,8 @@ type configError string
 func (f configError) Error() string { return strings.TrimSpace(string(f)) }
 
 // runPreflight runs the preflight of a binary upgrade: program builds a gateway from the configuration, in a separate
-// process. With a [configError] error, the plan is returned too, and holds the files that were read. o are the options of
-// this process.
+// process. With a [configError] error, the plan is returned too, and holds the files that were read. o are the options
+// of this process.
 func runPreflight(ctx context.Context, program string, o Options) (*dryrun.Plan, error) {
 	if err := resolver.Default.Export(); err != nil { // the upgrade that may follow relies on this export too
 		return nil, err

@@ -35,8 +35,8 @@ type Options struct {
 	Timestamps bool
 	// Variables are the environment variables that have set flags, with their values.
 	Variables map[string]string
-	// Generate sets Config and Reading for a gateway without a file, and is nil for one with a file. It may read and write
-	// files, so a process that inherits the result does not call it.
+	// Generate sets Config and Reading for a gateway without a file, and is nil for one with a file. It may read and
+	// write files, so a process that inherits the result does not call it.
 	Generate func(*Options) error
 
 	workDir string // the working directory as named at startup, possibly through a symbolic link; "" if unknown

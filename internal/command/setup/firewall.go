@@ -53,8 +53,8 @@ func (p *Plan) Meeting() string {
 	return new(Plan).address(f)
 }
 
-// Reversed returns the name under which both gateways know the service. For a TCP server it is a pipe. Otherwise it is the
-// clients' address, so that the inner gateway sees the same host, path and scheme as the outer one.
+// Reversed returns the name under which both gateways know the service. For a TCP server it is a pipe. Otherwise it is
+// the clients' address, so that the inner gateway sees the same host, path and scheme as the outer one.
 func (p *Plan) Reversed() string {
 	if p.back.Stream() {
 		return "pipe://" + p.back.Name

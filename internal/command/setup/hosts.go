@@ -157,8 +157,8 @@ func (p *Plan) redirectsTo(b backEnd) bool {
 	return !p.Floating && !b.HTTP() && !wildcard(p.front.Host) && !slices.ContainsFunc(p.frontHosts(), isPattern)
 }
 
-// ListensEverywhere reports whether clients are accepted at all addresses of the host. Members on loopback addresses share
-// one host, so each takes only its own.
+// ListensEverywhere reports whether clients are accepted at all addresses of the host. Members on loopback addresses
+// share one host, so each takes only its own.
 func (p *Plan) ListensEverywhere() bool {
 	return p.Named() && (len(p.Members) == 0 || p.Floating || slices.ContainsFunc(p.socketHosts(), wildcard) && !allLocal(p.Members))
 }

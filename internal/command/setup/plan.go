@@ -32,7 +32,8 @@ type Plan struct {
 	IsForFile bool
 	// NoRedirect disables the redirect from port 80 to port 443.
 	NoRedirect bool
-	// KeepForwarded lets private peers set the forwarding headers, unless there are trusted proxies or versioned defaults.
+	// KeepForwarded lets private peers set the forwarding headers, unless there are trusted proxies or versioned
+	// defaults.
 	KeepForwarded bool
 	// Defaults is the version of the default settings that the configuration selects with kz:defaults.
 	Defaults conf.DefaultsVersion

@@ -104,8 +104,8 @@ func (b backEnd) Connects() []string {
 	return append([]string{b.Connect}, b.Others...)
 }
 
-// ConnectPolicy returns the value of kz:connect.policy, or "" for the default. One server can be sticky too, because its name
-// may resolve to several.
+// ConnectPolicy returns the value of kz:connect.policy, or "" for the default. One server can be sticky too, because
+// its name may resolve to several.
 func (p *Plan) ConnectPolicy() string {
 	switch {
 	case p.Sticky && p.back.Connect != "":

@@ -7,9 +7,9 @@
 //
 // # Backpressure
 //
-// Response data that flow control holds back is queued in its stream, whose Congested, Pending and Drained work like those
-// of a connection. Streams with queued data are served round-robin. While a handler is paused, its request body is
-// buffered in the stream, up to the stream's window. The connection's window is always reopened, so a stalled stream
+// Response data that flow control holds back is queued in its stream, whose Congested, Pending and Drained work like
+// those of a connection. Streams with queued data are served round-robin. While a handler is paused, its request body
+// is buffered in the stream, up to the stream's window. The connection's window is always reopened, so a stalled stream
 // cannot block another. Memory is bounded by the stream windows: 64 KiB each, plus maxGrowth shared by all.
 //
 // # Abuse

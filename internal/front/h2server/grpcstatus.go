@@ -10,8 +10,9 @@ import (
 	"github.com/kzfast/kzfast/internal/httpproto/http2"
 )
 
-// A gRPC client expects every call to end with a grpc-status. With [Options.GRPC], the two other ways in which a handler can
-// end a call are translated here, so that no handler has to know gRPC: an HTTP error, and an incomplete response.
+// A gRPC client expects every call to end with a grpc-status. With [Options.GRPC], the two other ways in which a
+// handler can end a call are translated here, so that no handler has to know gRPC: an HTTP error, and an incomplete
+// response.
 
 // A grpcCode is the value of grpc-status.
 type grpcCode int

@@ -7,9 +7,9 @@ import (
 	"github.com/kzfast/kzfast/internal/httpproto/http2"
 )
 
-// A response may be complete before its request is, as a 413 or a 401 often is. RFC 9113 §8.1 then allows RST_STREAM with
-// NO_ERROR, but some clients, such as curl 7.88, drop a response that arrives together with that frame. So the reset waits,
-// and the upload is discarded meanwhile, as in the lingering close of HTTP/1.1.
+// A response may be complete before its request is, as a 413 or a 401 often is. RFC 9113 §8.1 then allows RST_STREAM
+// with NO_ERROR, but some clients, such as curl 7.88, drop a response that arrives together with that frame. So the
+// reset waits, and the upload is discarded meanwhile, as in the lingering close of HTTP/1.1.
 const (
 	lingerTime   = time.Second
 	lingerWindow = 4 << 20 // extra receive window in bytes, so that a client can finish its upload and read the response

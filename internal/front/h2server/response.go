@@ -147,8 +147,8 @@ func (s *Stream) sendBody(p []byte, end bool) {
 	s.c.send()
 }
 
-// sendFrames sends as much of p as the flow-control windows allow, up to maxBytes bytes, and returns the number sent. If
-// that completes the response, it also ends the stream.
+// sendFrames sends as much of p as the flow-control windows allow, up to maxBytes bytes, and returns the number sent.
+// If that completes the response, it also ends the stream.
 func (s *Stream) sendFrames(p []byte, maxBytes int) (sent int) {
 	for c := s.c; !c.t.Congested() && s.response != responseSent; {
 		n := int(min(int64(len(p)-sent), int64(maxBytes-sent), s.sendWindow, c.window, maxDataPayload))

@@ -1,7 +1,7 @@
 package h2server
 
-// A stream has four states that change independently: the handler's side, the two directions, and the queue. In the terms of
-// RFC 9113 §5.1 it is half-closed (remote) at requestComplete, and half-closed (local) at responseSent.
+// A stream has four states that change independently: the handler's side, the two directions, and the queue. In the
+// terms of RFC 9113 §5.1 it is half-closed (remote) at requestComplete, and half-closed (local) at responseSent.
 
 // A streamState is the state of a stream as its handler sees it.
 //

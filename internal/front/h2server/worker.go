@@ -24,7 +24,8 @@ type Options struct {
 	SendTimeout time.Duration
 	// OnSendTimeout, if not nil, is called before a stream is reset for exceeding SendTimeout.
 	OnSendTimeout func(client session.Transport)
-	// OnPaced is called, at most once a second, while requests wait because their client abandons too many; it may be nil.
+	// OnPaced is called, at most once a second, while requests wait because their client abandons too many; it may be
+	// nil.
 	OnPaced func(client session.Transport)
 	// OnError is called with the cause when a client violates the protocol or exceeds maxQueued.
 	OnError func(client session.Transport, err error)

@@ -48,9 +48,9 @@ func (t *Target[R]) locateWithoutMethod() bool {
 	return true
 }
 
-// allowsMethodOverride reports whether a request for an HTTP handler may use a method override. The admin interface allows
-// none. A cross-origin request may not use one if the backend handles CORS, because the backend's preflight response
-// has approved only the original method.
+// allowsMethodOverride reports whether a request for an HTTP handler may use a method override. The admin interface
+// allows none. A cross-origin request may not use one if the backend handles CORS, because the backend's preflight
+// response has approved only the original method.
 func (t *Target[R]) allowsMethodOverride(method []byte) bool {
 	page := origin.Request{Origin: t.originFor(method), Host: t.Authority, Secure: t.client.IsSecure()}
 	if t.criteria.IsAdmin {

@@ -21,8 +21,8 @@ const (
 // store this format.
 type hostList []byte
 
-// hostPrefixes maps each role to its prefix in a hostList. The prefix of HostRelayed ends with that of HostSent, so that
-// older releases read it as HostSent.
+// hostPrefixes maps each role to its prefix in a hostList. The prefix of HostRelayed ends with that of HostSent, so
+// that older releases read it as HostSent.
 var hostPrefixes = [...]string{HostMentioned: " ", HostSent: " !", HostRelayed: "  !"}
 
 const (

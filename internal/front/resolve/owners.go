@@ -21,16 +21,16 @@ import (
 type Ownership struct {
 	// Service identifies the route's service. Routes with the same value have the same rules.
 	Service string
-	// Restricts is set if the route requires a login, limits networks, origins or sizes, or refuses all requests. Its rules
-	// then protect its paths at every backend, since two addresses may lead to one server. Otherwise they apply only at its
-	// own backends.
+	// Restricts is set if the route requires a login, limits networks, origins or sizes, or refuses all requests. Its
+	// rules then protect its paths at every backend, since two addresses may lead to one server. Otherwise they apply
+	// only at its own backends.
 	Restricts bool
 	// Backends are the sorted addresses to which the route forwards requests.
 	Backends []string
 	// IsForAnyHost is set if the host of the accept URI is 0.0.0.0 or [::].
 	IsForAnyHost bool
-	// IsForHTTPProxy is set if the route handles the WebSockets of an http.proxy service. It has that service's rules, and may
-	// have more.
+	// IsForHTTPProxy is set if the route handles the WebSockets of an http.proxy service. It has that service's rules,
+	// and may have more.
 	IsForHTTPProxy bool
 	// PassedHosts says which hosts in a client's forwarding headers reach the route's backend.
 	PassedHosts headers.PassedHosts

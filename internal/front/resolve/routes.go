@@ -39,8 +39,8 @@ type MatchCriteria struct {
 	// ServesRoot reports whether the route serves a request with the given method for exactly Path. If it is nil, the
 	// route serves every method there.
 	ServesRoot func(method []byte) bool
-	// Mount identifies how an http.proxy route maps paths to backend URLs: routes with equal values map them alike. It is
-	// empty if that is unknown.
+	// Mount identifies how an http.proxy route maps paths to backend URLs: routes with equal values map them alike. It
+	// is empty if that is unknown.
 	Mount string
 
 	*Ownership
@@ -61,8 +61,8 @@ type Kind uint8
 const (
 	KindHTTP      Kind = iota // The request is plain HTTP.
 	KindWebSocket             // The request is a WebSocket handshake.
-	// KindPlainWebSocket is KindWebSocket for a client that asks for no resumable session. It is only used for lookups, and
-	// finds no route with [MatchCriteria].OnlyResumable.
+	// KindPlainWebSocket is KindWebSocket for a client that asks for no resumable session. It is only used for lookups,
+	// and finds no route with [MatchCriteria].OnlyResumable.
 	KindPlainWebSocket
 )
 
@@ -72,8 +72,8 @@ type Router[R Route] interface {
 	// route's prefix.
 	Route(authority, path []byte, kind Kind) (r R, rest []byte)
 	// AppendOwners appends the routes that the authority and path would match if they were normalized differently, for
-	// example by ignoring case. It reports false if there are too many to check. found is the route that the request has
-	// matched, possibly with a longer path or another kind.
+	// example by ignoring case. It reports false if there are too many to check. found is the route that the request
+	// has matched, possibly with a longer path or another kind.
 	AppendOwners(dst []R, found R, authority, path []byte, kind Kind) (_ []R, ok bool)
 }
 
@@ -83,8 +83,8 @@ type Routes[R Route] struct {
 	Bridge R // Bridge serves the cross-origin bridge pages of KAAZING's JavaScript client, if there are any.
 	// Policies maps each authority to its /clientaccesspolicy.xml. The key "" holds the default.
 	Policies map[string]AccessPolicy[R]
-	// ACMEResponse returns the response to the ACME HTTP-01 challenge at path, or nil for any other path. All event loops call
-	// it. It may be nil.
+	// ACMEResponse returns the response to the ACME HTTP-01 challenge at path, or nil for any other path. All event
+	// loops call it. It may be nil.
 	ACMEResponse func(path []byte) []byte
 	// Confines reports whether a decoded path with dot segments stays within route, however the backend normalizes it.
 	// It must be set if a route has ForwardsDots.
@@ -137,8 +137,8 @@ func (r *Routes[R]) Policy(authority []byte) AccessPolicy[R] {
 type Client[R Route] interface {
 	// IsSecure reports whether the request has arrived at a port whose clients use TLS.
 	IsSecure() bool
-	// Proxied returns the client's original host and scheme from the forwarding headers. Each is nil unless route trusts
-	// the sender to set it.
+	// Proxied returns the client's original host and scheme from the forwarding headers. Each is nil unless route
+	// trusts the sender to set it.
 	Proxied(route R) (host, scheme []byte)
 	// IsTrusted reports whether the request comes from a trusted proxy or another cluster member.
 	IsTrusted() bool

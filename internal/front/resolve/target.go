@@ -212,8 +212,8 @@ func (t *Target[R]) Subpath() []byte {
 	return t.Below
 }
 
-// RerouteToLocal rewrites t from a balancer's route to the route local, when the balancer has chosen this gateway itself.
-// Other routes whose access rules apply are still looked up by the URL that the client has requested.
+// RerouteToLocal rewrites t from a balancer's route to the route local, when the balancer has chosen this gateway
+// itself. Other routes whose access rules apply are still looked up by the URL that the client has requested.
 func (t *Target[R]) RerouteToLocal(local R) {
 	subpath, r := t.Subpath(), local.MatchCriteria()
 	if len(subpath) > 0 {

@@ -119,8 +119,8 @@ func (s *Service) trouble(unhealthy []server, verb string) (t api.Trouble) {
 	return t
 }
 
-// partialOutageEffect returns the alarm text that says where new clients go while some backends are down. Without an active
-// health check, a backend that accepts connections stays in rotation.
+// partialOutageEffect returns the alarm text that says where new clients go while some backends are down. Without an
+// active health check, a backend that accepts connections stays in rotation.
 func partialOutageEffect(down []server) string {
 	if slices.ContainsFunc(down, func(v server) bool { return v.inRotation }) {
 		return "new clients are still sent there"

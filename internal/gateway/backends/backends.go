@@ -1,6 +1,6 @@
 // Package backends connects package upstream to the configuration and to operators. A [Dialer] translates the
-// configuration into addresses, dial paths and health probes. A [Monitor] reports the health of backends as status, metrics
-// and alarms with remedies.
+// configuration into addresses, dial paths and health probes. A [Monitor] reports the health of backends as status,
+// metrics and alarms with remedies.
 package backends
 
 import (
@@ -27,8 +27,8 @@ type Monitor struct {
 	connects map[connectKey]conf.Pos // connects has the position of each <connect>; see connectAt.
 }
 
-// SetTunnelCheck sets the function that reports whether a backend has its reverse tunnel. Failures do not count against a
-// backend without one, because a missing tunnel has its own alarm.
+// SetTunnelCheck sets the function that reports whether a backend has its reverse tunnel. Failures do not count against
+// a backend without one, because a missing tunnel has its own alarm.
 func (w *Monitor) SetTunnelCheck(reached func(*conf.Service, conf.URI) bool) {
 	w.reached.Store(&reached)
 }

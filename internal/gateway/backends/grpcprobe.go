@@ -89,7 +89,8 @@ func withPrefix(message []byte) []byte {
 	return append(binary.BigEndian.AppendUint32([]byte{0}, uint32(len(message))), message...)
 }
 
-// decompress returns body with its message uncompressed. Some servers compress although the client has offered no encoding.
+// decompress returns body with its message uncompressed. Some servers compress although the client has offered no
+// encoding.
 func decompress(body []byte, encoding string) (_ []byte, err error) {
 	if len(body) < grpcPrefixLen || body[0] != 1 {
 		return body, nil

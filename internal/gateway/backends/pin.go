@@ -8,8 +8,8 @@ import (
 	"github.com/kzfast/kzfast/internal/upstream/outage"
 )
 
-// pin makes config accept only the certificates of kz:connect.fingerprint, if c has that option and u is one of its backends.
-// Another server, to which a redirect leads, is verified as usual.
+// pin makes config accept only the certificates of kz:connect.fingerprint, if c has that option and u is one of its
+// backends. Another server, to which a redirect leads, is verified as usual.
 func pin(config *tls.Config, c *conf.Service, u conf.URI) {
 	fingerprints := c.ConnectOptions.Fingerprints
 	if fingerprints == nil || !slices.ContainsFunc(c.Connects, func(b conf.URI) bool { return b.Authority() == u.Authority() }) {

@@ -109,8 +109,8 @@ func ProbeTimeout(c *conf.Service) time.Duration {
 // queuePoll is how often a probe tries a Unix socket whose listen queue is full.
 const queuePoll = 20 * time.Millisecond
 
-// dialProbe repeats the connect to a Unix socket whose listen queue is full, as the kernel does for TCP, and with the same
-// error if ctx ends first.
+// dialProbe repeats the connect to a Unix socket whose listen queue is full, as the kernel does for TCP, and with the
+// same error if ctx ends first.
 func (d *Dialer) dialProbe(ctx context.Context, to session.DialInfo) (net.Conn, error) {
 	for wasFull := false; ; wasFull = true {
 		conn, err := d.DialContext(ctx, to)
@@ -132,8 +132,8 @@ func targetOf(u conf.URI) string {
 	return cmp.Or(u.Path, "/") + "?" + u.Query
 }
 
-// probeRequest returns a GET with the host and the scheme that the backend u sees in the requests of clients. Frameworks
-// refuse a host that they do not know, and redirect what seems to have come without TLS.
+// probeRequest returns a GET with the host and the scheme that the backend u sees in the requests of clients.
+// Frameworks refuse a host that they do not know, and redirect what seems to have come without TLS.
 func probeRequest(c *conf.Service, u conf.URI, target string) string {
 	host, forwarded := u.Authority(), ""
 	publicHost, secure := publicOrigin(c)

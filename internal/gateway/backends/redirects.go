@@ -23,9 +23,9 @@ func withoutTransports(c *conf.Service) *conf.Service {
 	return &own
 }
 
-// responderFirst returns the addresses of a redirect's target, beginning with the server that has sent the redirect if it is
-// among them. The other replicas of its name may be drained, and do not have the client's session. responder is zero for a
-// redirect to the request's own URL, which can only mean another server.
+// responderFirst returns the addresses of a redirect's target, beginning with the server that has sent the redirect if
+// it is among them. The other replicas of its name may be drained, and do not have the client's session. responder is
+// zero for a redirect to the request's own URL, which can only mean another server.
 func responderFirst(addrs []netip.AddrPort, responder netip.AddrPort) []netip.AddrPort {
 	i := slices.Index(addrs, responder)
 	if i <= 0 {
@@ -100,8 +100,8 @@ func socketsAt(c *conf.Service, u conf.URI) (addrs []netip.AddrPort) {
 	return addrs
 }
 
-// RedirectResolver returns the function with which an http.proxy resolves the target of a backend's redirect. The lookup
-// runs in a goroutine, and the result is posted to the worker's loop.
+// RedirectResolver returns the function with which an http.proxy resolves the target of a backend's redirect. The
+// lookup runs in a goroutine, and the result is posted to the worker's loop.
 func (d *Dialer) RedirectResolver(c *conf.Service) func(*session.Worker, netip.AddrPort, *url.URL, func([]netip.AddrPort, session.Path, error)) {
 	return func(w *session.Worker, responder netip.AddrPort, to *url.URL, then func([]netip.AddrPort, session.Path, error)) {
 		at := to.String()

@@ -12,7 +12,8 @@ import (
 	"github.com/kzfast/kzfast/internal/upstream/dialer"
 )
 
-// A Rendezvous dials the outer gateways at a rendezvous URI, for an inner gateway. It may be used only on one event loop.
+// A Rendezvous dials the outer gateways at a rendezvous URI, for an inner gateway. It may be used only on one event
+// loop.
 type Rendezvous struct {
 	d      *Dialer
 	proxy  *forwardProxy          // proxy is nil for a direct connection.

@@ -9,8 +9,8 @@ import (
 	"github.com/kzfast/kzfast/conf"
 )
 
-// [FindBypasses] finds what a valid configuration leaves open by mistake, and names a URL that gets through. It reads the
-// configuration and the served directories, and sends no request.
+// [FindBypasses] finds what a valid configuration leaves open by mistake, and names a URL that gets through. It reads
+// the configuration and the served directories, and sends no request.
 //
 // Access rules belong to accepts, whereas what they protect is a target: a path of a backend, a directory, or a service
 // behind a balancer. Two accepts may lead to one target:
@@ -29,8 +29,8 @@ const (
 	maxComparisons = 500_000
 )
 
-// FindBypasses returns a note for each URL that bypasses an access rule, and for each directory that serves dotfiles only by
-// default. A note has the form of those of [conf.Config.Notes].
+// FindBypasses returns a note for each URL that bypasses an access rule, and for each directory that serves dotfiles
+// only by default. A note has the form of those of [conf.Config.Notes].
 func FindBypasses(cfg *conf.Config) []string {
 	table := newRouteTable(cfg)
 	return append(newSearch(cfg, table).run(), findDotfiles(cfg, table)...)

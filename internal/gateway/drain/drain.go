@@ -72,12 +72,12 @@ func New(target Target, o Options) *Drainer { return &Drainer{target: target, o:
 // Shutdown is the graceful part of a shutdown. The member withdraws from the balancers, refuses new sessions and closes
 // idle connections. Its clients leave in batches, so that they do not all reach the other members at once.
 //
-// Ports that could only turn clients away close after the linger. The others stay open until only HTTP requests are left,
-// because they still serve pages or redirect. They close earlier if only a refused connection makes clients try another
-// member, as with DNS round robin.
+// Ports that could only turn clients away close after the linger. The others stay open until only HTTP requests are
+// left, because they still serve pages or redirect. They close earlier if only a refused connection makes clients try
+// another member, as with DNS round robin.
 //
-// At the drain timeout, the remaining sessions get the close code and the remaining requests are aborted. Shutdown returns
-// when nothing is left, finalFlushTimeout after the timeout, or when ctx ends.
+// At the drain timeout, the remaining sessions get the close code and the remaining requests are aborted. Shutdown
+// returns when nothing is left, finalFlushTimeout after the timeout, or when ctx ends.
 func (d *Drainer) Shutdown(ctx context.Context, progress *report.Bulletin) {
 	progress.LogStopping()
 	g := d.target.Running()

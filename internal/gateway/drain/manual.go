@@ -38,8 +38,8 @@ func (d *Drainer) beginShutdown() (drained time.Duration) {
 	return drained
 }
 
-// Drain starts an operator's drain and returns at once. Sessions that are open after deadline are closed, unless that is
-// zero. Without force, it fails if no other member can take over.
+// Drain starts an operator's drain and returns at once. Sessions that are open after deadline are closed, unless that
+// is zero. Without force, it fails if no other member can take over.
 func (d *Drainer) Drain(deadline time.Duration, force bool) error {
 	p := &d.manual
 	p.commands.Lock()
@@ -92,8 +92,8 @@ func (d *Drainer) runManual(ctx context.Context, order wire.Drain, following *sy
 	move := session.MoveSome
 	if order.Finishes {
 		move = session.MoveUnlessResumable
-		// Let busy keep-alive connections close after their next response. A drain with a near deadline skips this wait, to
-		// leave clients time to reconnect.
+		// Let busy keep-alive connections close after their next response. A drain with a near deadline skips this
+		// wait, to leave clients time to reconnect.
 		if order.Until.IsZero() || time.Until(order.Until) > 4*KeepAliveGrace {
 			tasks.Pause(ctx, KeepAliveGrace)
 		}

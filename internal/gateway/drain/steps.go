@@ -39,8 +39,8 @@ func (d *Drainer) closePorts(ctx context.Context, finishes bool) {
 	if reliesOnPolling || session.HasEmulations(ctx, d.target.Workers()) {
 		return
 	}
-	// Keep the ports of a balancer service open: it still redirects clients, and may be the only one. The exception is DNS
-	// round robin, where the clients that cannot be redirected are better off at the next address.
+	// Keep the ports of a balancer service open: it still redirects clients, and may be the only one. The exception is
+	// DNS round robin, where the clients that cannot be redirected are better off at the next address.
 	if members.UsesBalancer(g.Config) && !(finishes && members.HasRoundRobinBalancers(ctx, g.Config, d.o.Resolver)) {
 		return
 	}
@@ -49,7 +49,8 @@ func (d *Drainer) closePorts(ctx context.Context, finishes bool) {
 	tasks.Pause(ctx, handshakeTime)
 }
 
-// watchAvailableMembers reopens the ports while no other member takes clients, and closes them when one does again. It ends with ctx.
+// watchAvailableMembers reopens the ports while no other member takes clients, and closes them when one does again. It
+// ends with ctx.
 func (d *Drainer) watchAvailableMembers(ctx context.Context, finishes bool) {
 	for wasLast := false; ctx.Err() == nil; tasks.Pause(ctx, members.DrainInterval) {
 		ready, _ := d.target.Running().Members.AvailablePeers()
@@ -64,8 +65,8 @@ func (d *Drainer) watchAvailableMembers(ctx context.Context, finishes bool) {
 	}
 }
 
-// RefuseNewSessions refuses new sessions, and waits for the handshakes in progress. Those include clients that arrived through a
-// reverse tunnel just before the drain.
+// RefuseNewSessions refuses new sessions, and waits for the handshakes in progress. Those include clients that arrived
+// through a reverse tunnel just before the drain.
 func (d *Drainer) RefuseNewSessions(ctx context.Context) {
 	if d.target.Running().Tunnels.IsInner() {
 		d.settle(ctx)
@@ -82,11 +83,12 @@ func (d *Drainer) CloseIdle(ctx context.Context) {
 	_, _ = d.target.Running().Listeners.CloseIdle(ctx) // If a loop is too busy, its connections close after their next response.
 }
 
-// finalFlushTimeout is how long the sessions that are still open at the end of a drain have to receive their close code.
+// finalFlushTimeout is how long the sessions that are still open at the end of a drain have to receive their close
+// code.
 const finalFlushTimeout = time.Second
 
-// settle waits until each loop has finished its current work, so that admitted handshakes have become sessions. It gives
-// up after finalFlushTimeout.
+// settle waits until each loop has finished its current work, so that admitted handshakes have become sessions. It
+// gives up after finalFlushTimeout.
 func (d *Drainer) settle(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, finalFlushTimeout)
 	defer cancel()
@@ -218,8 +220,8 @@ func (d *Drainer) detachBatch() {
 	session.DetachSome(d.target.Workers(), members.DrainBatch*ready, wsproto.CodeGoingAway)
 }
 
-// AvailableMembers returns how many other members can take clients now, and how many are up but cannot yet. Other gateways that
-// serve the same reverse tunnels count as one ready member, even outside the cluster.
+// AvailableMembers returns how many other members can take clients now, and how many are up but cannot yet. Other
+// gateways that serve the same reverse tunnels count as one ready member, even outside the cluster.
 func (d *Drainer) AvailableMembers() (ready, delayed int) {
 	g := d.target.Running()
 	ready, delayed = g.Members.AvailablePeers()

@@ -8,8 +8,8 @@ import (
 )
 
 const (
-	// readinessWindow is how long a readiness probe is remembered. It covers two probes at 30 s, the longest common interval
-	// of load balancers.
+	// readinessWindow is how long a readiness probe is remembered. It covers two probes at 30 s, the longest common
+	// interval of load balancers.
 	readinessWindow = 65 * time.Second
 	// maxInterval is the longest pause between two probes that counts as polling.
 	maxInterval = readinessWindow / 2
@@ -19,8 +19,8 @@ const (
 	checkTime = time.Second
 )
 
-// ReadinessProbes records the readiness probes that the gateway receives, to estimate how long load balancers need to notice a
-// drain. It is safe for concurrent use.
+// ReadinessProbes records the readiness probes that the gateway receives, to estimate how long load balancers need to
+// notice a drain. It is safe for concurrent use.
 type ReadinessProbes struct {
 	mu               sync.Mutex
 	previous, latest int64                 // The times of the last two probes from any source, in Unix nanoseconds.
@@ -104,8 +104,8 @@ func (p *ReadinessProbes) Snapshot() (previous, latest int64) {
 	return p.previous, p.latest
 }
 
-// Restore sets the times of the last two probes after a binary upgrade, as [ReadinessProbes.Snapshot] returned them. Their
-// difference serves as the polling interval until new probes have been measured.
+// Restore sets the times of the last two probes after a binary upgrade, as [ReadinessProbes.Snapshot] returned them.
+// Their difference serves as the polling interval until new probes have been measured.
 func (p *ReadinessProbes) Restore(previous, latest int64) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -8,8 +8,8 @@ import "time"
 // DrainInterval is the pause between two batches of leaving clients.
 const DrainInterval = 100 * time.Millisecond
 
-// DrainBatch is how many clients a drain disconnects per [DrainInterval], for each other member that accepts clients. That makes
-// 500 a second, a tenth of what a member can admit on one core, which leaves it time for TLS.
+// DrainBatch is how many clients a drain disconnects per [DrainInterval], for each other member that accepts clients.
+// That makes 500 a second, a tenth of what a member can admit on one core, which leaves it time for TLS.
 const DrainBatch = 50
 
 const (
@@ -45,7 +45,8 @@ func (s DrainSchedule) Longest(open int) time.Duration {
 func (s DrainSchedule) MustClose(open, batch int) bool { return s.slack(open, batch) <= closeLead }
 
 // MustMove reports whether the drain has to ask clients now to reconnect to another member, given the number of open
-// sessions and the number that it asks per [DrainInterval]. It reserves up to 10 s before the deadline for reconnecting.
+// sessions and the number that it asks per [DrainInterval]. It reserves up to 10 s before the deadline for
+// reconnecting.
 func (s DrainSchedule) MustMove(open, batch int) bool {
 	return s.slack(open, batch) <= min(moveLead, s.half)
 }

@@ -112,11 +112,12 @@ type Room interface {
 // capacityCheckPeriod is how often a member at its limit checks whether it is full.
 const capacityCheckPeriod = 100 * time.Millisecond
 
-// capacityRecoveryDelay is how long a full member must have free capacity before it advertises that. The delay prevents flapping,
-// since each change sends an advert to every member.
+// capacityRecoveryDelay is how long a full member must have free capacity before it advertises that. The delay prevents
+// flapping, since each change sends an advert to every member.
 const capacityRecoveryDelay = time.Second
 
-// watchCapacity advertises when the member becomes full and when it has capacity again. It runs until the generation ends.
+// watchCapacity advertises when the member becomes full and when it has capacity again. It runs until the generation
+// ends.
 func (m *Members) watchCapacity(r Room) {
 	var last time.Time // when the member was last at its limit
 	for m.Tasks.Pause(capacityCheckPeriod); m.Tasks.Ctx.Err() == nil; m.Tasks.Pause(capacityCheckPeriod) {

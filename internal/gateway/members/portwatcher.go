@@ -18,9 +18,9 @@ import (
 
 const (
 	// probePeriod is the minimum interval between probes of a member that is being sent clients, or whose last probe
-	// failed. Every member probes every other, so in a large cluster the interval grows to probePeriodPerMember per member. A
-	// member that refuses connections is still probed every probePeriod. One that times out is not, because it may be
-	// busy, and more probes would add to its load.
+	// failed. Every member probes every other, so in a large cluster the interval grows to probePeriodPerMember per
+	// member. A member that refuses connections is still probed every probePeriod. One that times out is not, because
+	// it may be busy, and more probes would add to its load.
 	probePeriod          = 150 * time.Millisecond
 	probePeriodPerMember = 50 * time.Millisecond
 	// checksPerPeriod is how many times per period the watcher checks for probes that are due.
@@ -32,7 +32,8 @@ const (
 	// probeWindow is how long a member is probed after a client was last sent to it. For the same time, a client that
 	// comes back to the balancer counts as evidence against that member.
 	probeWindow = 5 * time.Second
-	// probeFailureThreshold is the number of consecutive failed probes after which a port or a member is considered down.
+	// probeFailureThreshold is the number of consecutive failed probes after which a port or a member is considered
+	// down.
 	probeFailureThreshold = 3
 	// faultRecheckPeriod is the minimum interval between probes that only check whether a known fault has ended.
 	faultRecheckPeriod = 2 * time.Second
@@ -64,8 +65,8 @@ func newProber(d *backends.Dialer, table *balance.Directory, p *panics.Catcher) 
 
 // A portWatcher runs the health checks of the other members' client ports. A member that used to accept connections and
 // stops doing so gets no more clients, although it remains in the cluster. A member that never accepted a probe only
-// gets no relayed clients, because redirected clients may reach it by another network path. A portWatcher belongs to one
-// goroutine.
+// gets no relayed clients, because redirected clients may reach it by another network path. A portWatcher belongs to
+// one goroutine.
 type portWatcher struct {
 	*prober
 	members map[string]*memberProbeState
@@ -248,7 +249,8 @@ func (k *portWatcher) isDue(e *memberProbeState, now time.Time) bool {
 	return e.present && e.isDue || now.Sub(e.probedAt) >= k.period(e) && (e.needsProbes(now) || k.needsRecheck(e, now))
 }
 
-// startProbes starts the probes that are due. Each member is probed in its own goroutine, so a slow one delays no other.
+// startProbes starts the probes that are due. Each member is probed in its own goroutine, so a slow one delays no
+// other.
 func (k *portWatcher) startProbes() {
 	now := time.Now()
 	for _, e := range k.members {

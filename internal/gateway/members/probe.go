@@ -82,8 +82,8 @@ func (r *prober) addressOf(d balance.Door) (netip.AddrPort, error) {
 	return addr, nil
 }
 
-// sendProbe sends an OPTIONS request to a client port, and returns the [front.MemberHeader] of the response, if any. It waits
-// for a response, because the kernel keeps accepting connections for a stopped process.
+// sendProbe sends an OPTIONS request to a client port, and returns the [front.MemberHeader] of the response, if any. It
+// waits for a response, because the kernel keeps accepting connections for a stopped process.
 //
 // Over TLS, the first byte of the handshake counts as a response, since a busy member may be slow with the rest and
 // still serve its clients. So does a rejected handshake, since the member may require a client certificate. The

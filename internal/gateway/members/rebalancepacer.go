@@ -21,9 +21,9 @@ const (
 	maxDoublings = 2
 )
 
-// A RebalancePacer limits the rate at which a member releases clients that follow redirects. It begins with a trial of a few
-// clients, and allows more only as the emptiest members gain and retain clients. Without a gain, it repeats the trial
-// with backoff. It is not safe for concurrent use.
+// A RebalancePacer limits the rate at which a member releases clients that follow redirects. It begins with a trial of
+// a few clients, and allows more only as the emptiest members gain and retain clients. Without a gain, it repeats the
+// trial with backoff. It is not safe for concurrent use.
 type RebalancePacer struct {
 	Self string // the ID of this member
 
@@ -41,8 +41,8 @@ type level struct {
 	peak int // the highest value of kept since the last trial
 }
 
-// Step returns how many clients may be released now. members are those that share clients with this one, itself included.
-// released is the number of clients that have been released since the previous call.
+// Step returns how many clients may be released now. members are those that share clients with this one, itself
+// included. released is the number of clients that have been released since the previous call.
 func (p *RebalancePacer) Step(members []MemberLoad, surplus, released int) int {
 	if p.idle++; released > 0 {
 		p.credit, p.idle, p.hasReleased = max(p.credit-released, 0), 1, true

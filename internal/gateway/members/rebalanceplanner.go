@@ -8,15 +8,17 @@ import (
 // Rebalancing decides how many clients a member closes so that its cluster evens out. It touches no connection and
 // reads no clock. Every member runs the same plan on the same counts, so none has to lead.
 //
-// Nobody can tell an ordinary client where to reconnect. The plan therefore closes clients in rounds, and continues only
-// while the emptier members gain from them:
+// Nobody can tell an ordinary client where to reconnect. The plan therefore closes clients in rounds, and continues
+// only while the emptier members gain from them:
 //
 //	idle ─a member joins─▶ settle ─▶ close ─▶ await the returns ─even, or no gain─▶ idle
 //	                                   ▲──────────────┘
 //
-// Clients that follow redirects need no plan, because a balancer places them. A [RebalancePacer] only limits their number.
+// Clients that follow redirects need no plan, because a balancer places them. A [RebalancePacer] only limits their
+// number.
 
-// RebalanceTick is the interval between two calls of [RebalancePlanner.Step] or [RebalancePacer.Step], and the unit of the times below.
+// RebalanceTick is the interval between two calls of [RebalancePlanner.Step] or [RebalancePacer.Step], and the unit of
+// the times below.
 const RebalanceTick = time.Second
 
 const (

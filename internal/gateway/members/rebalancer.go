@@ -14,8 +14,8 @@ import (
 	"github.com/kzfast/kzfast/internal/util/tasks"
 )
 
-// A rebalancer closes the clients that the [RebalancePlanner] decides to move. It survives configuration reloads, so that a
-// reload neither starts nor repeats a rebalancing.
+// A rebalancer closes the clients that the [RebalancePlanner] decides to move. It survives configuration reloads, so
+// that a reload neither starts nor repeats a rebalancing.
 type rebalancer struct {
 	once     sync.Once
 	isActive atomic.Bool

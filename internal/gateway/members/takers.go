@@ -9,9 +9,10 @@ import (
 	"github.com/kzfast/kzfast/conf"
 )
 
-// AvailablePeers counts the other members that can take over this member's clients. A member is ready if it is up and linked
-// and, if this member uses a balancer, offers a balancer target. Any other member that is up is delayed: it may become
-// ready as soon as its link, reverse tunnel or backend recovers. The adverts of every release contain this information.
+// AvailablePeers counts the other members that can take over this member's clients. A member is ready if it is up and
+// linked and, if this member uses a balancer, offers a balancer target. Any other member that is up is delayed: it may
+// become ready as soon as its link, reverse tunnel or backend recovers. The adverts of every release contain this
+// information.
 func (s *State) AvailablePeers() (ready, delayed int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -1,7 +1,7 @@
 // Package registry holds the state that outlasts a reload, such as counters and the health of backends.
 //
-// The process has one [Registry]. Each configuration looks up what it needs through a [Scope], and gets the very objects
-// that the running configuration uses, so a reload copies nothing:
+// The process has one [Registry]. Each configuration looks up what it needs through a [Scope], and gets the very
+// objects that the running configuration uses, so a reload copies nothing:
 //
 //	scope := r.NewScope()
 //	counts := registry.Lookup[socketCounts](scope, addr) // the running configuration's, or new ones

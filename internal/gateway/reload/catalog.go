@@ -121,8 +121,8 @@ func (l *Catalog) ReplacementRoutes(old []wire.Route) (list []*front.Route) {
 	return list
 }
 
-// ReplacementRoute returns the route that replaces r, a route of the previous configuration. It prefers one with the same
-// service and accept URI, and otherwise takes any with that URI. It returns nil if there is none.
+// ReplacementRoute returns the route that replaces r, a route of the previous configuration. It prefers one with the
+// same service and accept URI, and otherwise takes any with that URI. It returns nil if there is none.
 func (l *Catalog) ReplacementRoute(r *wire.Route) *front.Route {
 	first := l.index.RouteAt(r.Accept)
 	s := l.ByPreviousName(r.Service)

@@ -29,8 +29,8 @@ func (l *Catalog) RulesOf(r *front.Route) *wire.Rules {
 	return k
 }
 
-// authServerOf identifies the service's forward authentication server. It returns a digest, because the URL may contain a
-// secret.
+// authServerOf identifies the service's forward authentication server. It returns a digest, because the URL may contain
+// a secret.
 func authServerOf(c *conf.Service) string {
 	if !c.ForwardAuth.IsOn() {
 		return ""

@@ -8,7 +8,8 @@ import (
 )
 
 // A Cause is the close code and reason with which a reload or an upgrade closes a client. A client that is certainly
-// rejected gets 1008 (policy violation). If only a new handshake can tell, it gets 1012 (service restart) and reconnects.
+// rejected gets 1008 (policy violation). If only a new handshake can tell, it gets 1012 (service restart) and
+// reconnects.
 type Cause struct {
 	Code   wsproto.Code
 	Reason string
@@ -42,9 +43,9 @@ func (f *Cause) isAboutAccess() bool {
 // time. It has no close code.
 var requestCut = Cause{Reason: "requests that took too long"}
 
-// SnapshotSession saves a session for the new process, or returns why it has to be closed. An upgrade and its dry run both
-// use it. Both results are nil if there is nothing to save: the session is over, or it is a request that the new process
-// serves again from its start.
+// SnapshotSession saves a session for the new process, or returns why it has to be closed. An upgrade and its dry run
+// both use it. Both results are nil if there is nothing to save: the session is over, or it is a request that the new
+// process serves again from its start.
 func SnapshotSession(w *session.Worker, c session.Session, p *accept.Passage) (*session.Snapshot, *Cause) {
 	streams := len(p.Streams)
 	p.Refused = ""

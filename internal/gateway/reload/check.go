@@ -14,7 +14,8 @@ import (
 // This file checks clients that are already connected against the access rules of a new configuration, as if they
 // connected again.
 
-// Check returns why a reload would close c, a session of the route from, or nil if c can stay. It runs on the loop of w.
+// Check returns why a reload would close c, a session of the route from, or nil if c can stay. It runs on the loop of
+// w.
 func (m *Migration) Check(w *session.Worker, c session.Session, from *RetiredRoute) *Cause {
 	_, why := m.check(w, c, m.successorOfRetired(from))
 	return why

@@ -30,8 +30,8 @@ type Generation struct {
 
 // Hooks are the callbacks by which the gateway takes part in a configuration reload. [Commit] calls them in this order.
 type Hooks interface {
-	// LockRoutes makes the new routes refuse clients if the gateway is draining or an operator has stopped their service.
-	// It blocks changes to that state until unlock is called.
+	// LockRoutes makes the new routes refuse clients if the gateway is draining or an operator has stopped their
+	// service. It blocks changes to that state until unlock is called.
 	LockRoutes() (unlock func())
 	// BeforePause runs before the event loops are paused, once the reload can no longer fail. It cancels the old
 	// configuration's background tasks, and transfers its reverse tunnels to the new one.
@@ -72,7 +72,8 @@ func Commit(ctx context.Context, old, next Generation, hooks Hooks) (api.Reload,
 	return api.Reload{Method: api.InPlace, Took: pause.Seconds(), Kept: max(connections, 0), Closed: closed}, nil
 }
 
-// switchGenerations binds the new addresses, and then gives all new clients to next. It returns how long the loops were paused.
+// switchGenerations binds the new addresses, and then gives all new clients to next. It returns how long the loops were
+// paused.
 func switchGenerations(old, next Generation, hooks Hooks) (pause time.Duration, err error) {
 	routes, realms := old.Services.DescribeRoutes(), RealmsOf(old.Config)
 	next.Services.ClearRateLimits(routes)

@@ -105,7 +105,8 @@ func (m *Migration) usedSuccessors() (all []*successor) {
 	return all
 }
 
-// Replacement returns the route that has replaced r, or nil if its service is gone. isRetired is false if r is still in use.
+// Replacement returns the route that has replaced r, or nil if its service is gone. isRetired is false if r is still in
+// use.
 func (m *Migration) Replacement(r *session.Route) (next *front.Route, isRetired bool) {
 	if s := m.successorOf(r); s != nil {
 		return s.route, true
@@ -200,8 +201,8 @@ func (m *Migration) withdraw(c session.Session, r *session.Route, why *Cause) {
 	front.RevokeWithGrace(c, end, why.Code, why.Reason, withdrawnGrace)
 }
 
-// CloseUntrusted closes the sessions whose client certificate is no longer trusted. After a grace period it aborts every
-// other connection with such a certificate, such as idle ones, HTTP/2 and tunnels. It does not wait.
+// CloseUntrusted closes the sessions whose client certificate is no longer trusted. After a grace period it aborts
+// every other connection with such a certificate, such as idle ones, HTTP/2 and tunnels. It does not wait.
 func (m *Migration) CloseUntrusted() {
 	ls := m.o.Listeners
 	if !ls.VerifiesClients() {

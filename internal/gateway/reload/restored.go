@@ -50,13 +50,15 @@ func (r *RestoredRoutes) ForCounters(number int) *session.Route {
 	return r.successors[number].routeForCounters()
 }
 
-// CountClosed logs the clients that the new configuration has closed, adds them to closed by reason, and returns their number.
+// CountClosed logs the clients that the new configuration has closed, adds them to closed by reason, and returns their
+// number.
 func (r *RestoredRoutes) CountClosed(closed map[string]int) int {
 	return countClosedClients(r.migration.o.Log, slices.Concat(r.successors, r.migration.usedSuccessors()), closed)
 }
 
-// CloseRejected closes the restored sessions of w that are rejected for their certificate, their address or the rules of
-// another route. ForSession cannot check those, as it has no connection yet. It must run before any of the sessions does.
+// CloseRejected closes the restored sessions of w that are rejected for their certificate, their address or the rules
+// of another route. ForSession cannot check those, as it has no connection yet. It must run before any of the sessions
+// does.
 func (r *RestoredRoutes) CloseRejected(w *front.Worker) {
 	m := r.migration
 	successors := make(map[*session.Route]*successor)

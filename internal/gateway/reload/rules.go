@@ -40,7 +40,8 @@ func (v *RuleChange) keepsLogins() bool {
 // needsNewCertificate reports whether the route has begun to require a client certificate.
 func (v *RuleChange) needsNewCertificate() bool { return v.now.Certificate && !v.before.Certificate }
 
-// hasNewAuthServer reports whether the route has a forward authentication server that has not checked its current clients.
+// hasNewAuthServer reports whether the route has a forward authentication server that has not checked its current
+// clients.
 func (v *RuleChange) hasNewAuthServer() bool {
 	return v.now.AuthServer != "" && v.now.AuthServer != v.before.AuthServer
 }
@@ -50,7 +51,8 @@ func (v *RuleChange) sameType() bool {
 	return v.before.Type == v.now.Type || v.before.Type == "" || v.now.Type == ""
 }
 
-// sameOrigins reports whether the origin policy is unchanged. It compares digests, so that empty and nil lists are equal.
+// sameOrigins reports whether the origin policy is unchanged. It compares digests, so that empty and nil lists are
+// equal.
 func (v *RuleChange) sameOrigins() bool {
 	return Digest(*v.before.Origins) == Digest(*v.now.Origins)
 }
@@ -75,8 +77,8 @@ func (v *RuleChange) CheckSession(k *session.Snapshot) *Cause {
 	return &ServiceTypeChanged
 }
 
-// CheckRequest returns why the new rules reject an HTTP request in flight, or nil. pageOrigin is its Origin header. The service
-// type does not matter, since the request finishes with the old service.
+// CheckRequest returns why the new rules reject an HTTP request in flight, or nil. pageOrigin is its Origin header. The
+// service type does not matter, since the request finishes with the old service.
 func (v *RuleChange) CheckRequest(user, pageOrigin string) *Cause {
 	switch {
 	case v == nil:

@@ -19,8 +19,8 @@ type successor struct {
 	closingRoutes map[*Cause]*closingRoute // closingRoutes has a route for each cause for which sessions may be closed.
 }
 
-// A closingRoute counts the sessions that are closed for one cause. An upgrade restores them on this route, whose service
-// closes them at once.
+// A closingRoute counts the sessions that are closed for one cause. An upgrade restores them on this route, whose
+// service closes them at once.
 type closingRoute struct {
 	front.Route
 	clients atomic.Int64
@@ -63,7 +63,8 @@ func (s *successor) addClosingRoute(f *Cause, r *front.Route) {
 	s.closingRoutes[f] = e
 }
 
-// assignRoute returns the route on which an upgrade restores a session: the new one, or a [closingRoute], which counts it.
+// assignRoute returns the route on which an upgrade restores a session: the new one, or a [closingRoute], which counts
+// it.
 func (s *successor) assignRoute(k *session.Snapshot) *front.Route {
 	f := &ServiceRemoved
 	if s.route != nil {
@@ -106,8 +107,8 @@ func (s *successor) routeForCounters() *session.Route {
 	return &s.route.Route
 }
 
-// countClosedClients logs how many clients the new configuration has closed on the routes in list, adds them to closed by
-// reason, and returns the total.
+// countClosedClients logs how many clients the new configuration has closed on the routes in list, adds them to closed
+// by reason, and returns the total.
 func countClosedClients(log *slog.Logger, list []*successor, closed map[string]int) (all int) {
 	count := func(r *front.Route, f *Cause, n int64) {
 		if n > 0 {

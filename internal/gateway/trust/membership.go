@@ -15,8 +15,8 @@ import (
 	"time"
 )
 
-// MemberProtocol is the ALPN protocol (RFC 7301) that a member offers when it relays a client. The listener then requests a
-// cluster certificate instead of a client certificate.
+// MemberProtocol is the ALPN protocol (RFC 7301) that a member offers when it relays a client. The listener then
+// requests a cluster certificate instead of a client certificate.
 const MemberProtocol = "kzfast-member"
 
 // DeriveKeys derives a 32-byte key for a single purpose from each cluster key.
@@ -31,8 +31,8 @@ func DeriveKeys(clusterKeys [][]byte, purpose string) (derived [][]byte) {
 	return derived
 }
 
-// A Membership uses the cluster keys to prove that a relay comes from a member. Certificates from public authorities cannot do
-// that, because they are not valid for client authentication.
+// A Membership uses the cluster keys to prove that a relay comes from a member. Certificates from public authorities
+// cannot do that, because they are not valid for client authentication.
 type Membership struct {
 	leaves []tls.Certificate // one for each key
 	roots  *x509.CertPool
@@ -77,8 +77,8 @@ func sign(template, parent *x509.Certificate, key ed25519.PrivateKey) *x509.Cert
 	return template
 }
 
-// ConfigureClient makes relays that use config present a member certificate. Listeners that do not request one, such as those
-// of older releases, get the certificate that config already had.
+// ConfigureClient makes relays that use config present a member certificate. Listeners that do not request one, such as
+// those of older releases, get the certificate that config already had.
 func (m *Membership) ConfigureClient(config *tls.Config) {
 	if m == nil {
 		return

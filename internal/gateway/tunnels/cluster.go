@@ -14,8 +14,8 @@ import (
 // watchInterval is how often the adverts of other members are polled for their rendezvous.
 const watchInterval = 250 * time.Millisecond
 
-// watch is the goroutine of an outer gateway. It republishes the member's advert when a name gains or loses its tunnels,
-// and keeps inner gateways informed of the other members.
+// watch is the goroutine of an outer gateway. It republishes the member's advert when a name gains or loses its
+// tunnels, and keeps inner gateways informed of the other members.
 func (t *Tunnels) watch() {
 	tick := tasks.AfterAligned(watchInterval)
 	var advertised []bool

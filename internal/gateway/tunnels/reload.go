@@ -28,8 +28,8 @@ func (t *Tunnels) snapshotters() map[string]snapshotter {
 	return all
 }
 
-// SnapshotLoopState calls save with the snapshot of each rendezvous that has tunnels on l. It must be called on l. Empty
-// snapshots are left out, so that a release without tunnels can still read the state.
+// SnapshotLoopState calls save with the snapshot of each rendezvous that has tunnels on l. It must be called on l.
+// Empty snapshots are left out, so that a release without tunnels can still read the state.
 func (t *Tunnels) SnapshotLoopState(l *engine.Loop, p session.Passage, save func(key string, snapshot any)) {
 	for key, r := range t.snapshotters() {
 		if snap := r.Snapshot(l, p); len(snap.Links)+len(snap.Singles) > 0 {
@@ -38,8 +38,8 @@ func (t *Tunnels) SnapshotLoopState(l *engine.Loop, p session.Passage, save func
 	}
 }
 
-// RestoreLoopState restores a snapshot of SnapshotLoopState, and reports false for any other value. If the rendezvous is not
-// configured, its connections stay unclaimed, and the caller closes them.
+// RestoreLoopState restores a snapshot of SnapshotLoopState, and reports false for any other value. If the rendezvous
+// is not configured, its connections stay unclaimed, and the caller closes them.
 func (t *Tunnels) RestoreLoopState(l *engine.Loop, key string, snapshot any, p reverse.Passage) bool {
 	snap, ok := snapshot.(*reverse.Snapshot)
 	if r := t.snapshotters()[key]; ok && r != nil {

@@ -1,6 +1,6 @@
 // Package tunnels connects package reverse to the gateway. It runs a [reverse.Outer] or [reverse.Inner] for each
-// rendezvous ("meeting place") of the configuration, advertises only services that have a tunnel, carries tunnels across
-// reloads, and turns their status into tables, alarms and metrics.
+// rendezvous ("meeting place") of the configuration, advertises only services that have a tunnel, carries tunnels
+// across reloads, and turns their status into tables, alarms and metrics.
 package tunnels
 
 import (

@@ -23,7 +23,8 @@ const (
 	cacheTTL    = 200 * time.Millisecond // how long the collected status is reused
 )
 
-// A View presents the status of a member's tunnels to operators. Its methods wait for the loops, so a loop must not call them.
+// A View presents the status of a member's tunnels to operators. Its methods wait for the loops, so a loop must not
+// call them.
 type View struct {
 	member          string
 	servedElsewhere func(*conf.Service) bool // reports whether balancers have other members for a service's clients
@@ -109,7 +110,8 @@ func (v *View) refresh(now time.Time) {
 	v.polledAt = now.Add(time.Since(began))
 }
 
-// isStale reports whether a name at an outer gateway has gained its first tunnel or lost its last since a successful poll.
+// isStale reports whether a name at an outer gateway has gained its first tunnel or lost its last since a successful
+// poll.
 func (p *rendezvous) isStale() bool {
 	sameState := func(a, b reverse.NameStatus) bool { return (a.Missing == "") == (b.Missing == "") }
 	return p.isOuter() && p.err == nil && !slices.EqualFunc(p.status.Names, p.Counters().Names, sameState)

@@ -16,8 +16,8 @@ const (
 	historyLevel = 7
 )
 
-// A History holds the latest short pieces of one stream, so that the next can refer to them. The zero value is valid at any
-// point of a stream, so snapshots leave it out.
+// A History holds the latest short pieces of one stream, so that the next can refer to them. The zero value is valid at
+// any point of a stream, so snapshots leave it out.
 type History struct{ recent []byte }
 
 func (h *History) add(piece []byte) {

@@ -87,8 +87,8 @@ func (o Offer) Choose(status int, fields []http1.Field, length int64) (coding Co
 	return o.Coding, true
 }
 
-// rewriteFields marks the ETag as that of a compressed response, and removes the fields that apply only to the uncompressed
-// body.
+// rewriteFields marks the ETag as that of a compressed response, and removes the fields that apply only to the
+// uncompressed body.
 func (o Offer) rewriteFields(fields []http1.Field) []http1.Field {
 	for i := range fields {
 		if f := &fields[i]; http1.EqualFold(f.Name, "ETag") {

@@ -16,8 +16,8 @@ func isAmbiguousIfRange(f *http1.Field) bool {
 	return http1.EqualFold(f.Name, "If-Range") && !bytes.HasPrefix(f.Value, []byte{'"'})
 }
 
-// RejectsRange reports whether a response is a range that the client might append to compressed bytes. The request then has to be
-// repeated after [Offer.AskForWhole].
+// RejectsRange reports whether a response is a range that the client might append to compressed bytes. The request then
+// has to be repeated after [Offer.AskForWhole].
 func (o Offer) RejectsRange(status int, fields []http1.Field) bool {
 	if !o.AmbiguousRange || status != 206 || !isTransformable(fields) {
 		return false

@@ -35,9 +35,9 @@ func (o Offer) RespondUnsized(fields []http1.Field, b Beginning) ([]http1.Field,
 	return append(AddVary(o.rewriteFields(fields)), coding.Field()), coding
 }
 
-// isWorthCompressing is false for what looks like a tiny body or a stream of tokens.
-// The choice cannot change once the head is sent, so it goes by the media type and the first bytes. JSON records gain only
-// with gzip, which can refer to earlier writes. A short beginning of plain text or Markdown is probably a token.
+// isWorthCompressing is false for what looks like a tiny body or a stream of tokens. The choice cannot change once the
+// head is sent, so it goes by the media type and the first bytes. JSON records gain only with gzip, which can refer to
+// earlier writes. A short beginning of plain text or Markdown is probably a token.
 func (b Beginning) isWorthCompressing(media []byte, c Coding) bool {
 	size := int64(len(b.Content)) + min(b.Pending, bulkBytes)
 	_, subtype := splitMedia(media)

@@ -25,8 +25,8 @@ var wholeEncoders = [...]sync.Pool{
 	}},
 }
 
-// Whole compresses a body that will be sent many times, more tightly and slowly than an [Encoder]. c is Gzip or Zstd. It calls
-// yield after each piece, and is not for event loops.
+// Whole compresses a body that will be sent many times, more tightly and slowly than an [Encoder]. c is Gzip or Zstd.
+// It calls yield after each piece, and is not for event loops.
 func Whole(c Coding, content []byte, yield func()) []byte {
 	var out appender
 	w := wholeEncoders[c].Get().(resettableWriter)

@@ -13,12 +13,13 @@ import (
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 )
 
-// An Edit is what a service changes in the fields of each request, or of each response. It is immutable, and a nil *Edit
-// changes nothing.
+// An Edit is what a service changes in the fields of each request, or of each response. It is immutable, and a nil
+// *Edit changes nothing.
 type Edit struct {
 	Set    []http1.Field // fields to add, replacing all fields with the same names
 	Remove []string
-	// User and Roles name the fields for a [Login]; "" for none. The sender's fields with these names are always removed.
+	// User and Roles name the fields for a [Login]; "" for none. The sender's fields with these names are always
+	// removed.
 	User, Roles string
 	// ClientIP and Prefix name the fields for a [Source]; "" for none. The sender's fields with these names are
 	// removed, unless KeepPrivate is set and the sender has a private or loopback address. Such a sender is treated as

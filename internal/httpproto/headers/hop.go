@@ -8,8 +8,8 @@ type Hop struct {
 	// hopByHop are the names of the hop-by-hop fields.
 	hopByHop []string
 	filter   NameFilter // quickly rules out most names that are not in hopByHop
-	// protected are the fields that pass even if Connection names them. Otherwise a sender could have the gateway remove
-	// what the receiver relies on.
+	// protected are the fields that pass even if Connection names them. Otherwise a sender could have the gateway
+	// remove what the receiver relies on.
 	protected []string
 	// protectsForwarding adds Forwarded and X-Forwarded-* to protected.
 	protectsForwarding bool
@@ -52,7 +52,8 @@ func (h *Hop) Names() []string { return h.hopByHop }
 // credentials are the fields by which a backend decides whether to admit a client.
 var credentials = []string{"Cookie", "Authorization", "Origin"}
 
-// Ends reports whether the field with that name must not be passed on. listed is [http1.ConnectionOptions] of the message.
+// Ends reports whether the field with that name must not be passed on. listed is [http1.ConnectionOptions] of the
+// message.
 func (h *Hop) Ends(name, listed []byte) bool {
 	if h.filter.MayHave(name) && http1.IsOneOf(name, h.hopByHop...) {
 		return true

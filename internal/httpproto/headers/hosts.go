@@ -194,7 +194,8 @@ func hostIn(param []byte) []byte {
 	return nil
 }
 
-// hidesHost reports whether a backend that searches Forwarded for "host=", instead of parsing it, finds a host in param.
+// hidesHost reports whether a backend that searches Forwarded for "host=", instead of parsing it, finds a host in
+// param.
 func hidesHost(param []byte) bool {
 	for i, c := range param {
 		if c|0x20 == 'h' && http1.HasPrefix(param[i:], "host") && bytes.HasPrefix(bytes.TrimLeft(param[i+len("host"):], blanks), []byte{'='}) {

@@ -2,8 +2,8 @@ package headers
 
 import "strings"
 
-// A NameFilter rules out most field names that are not [Alike] one of a set, by their length and first character. The zero
-// value is the empty set.
+// A NameFilter rules out most field names that are not [Alike] one of a set, by their length and first character. The
+// zero value is the empty set.
 type NameFilter [32]uint64 // indexed by name length, capped at 31; one bit per first character
 
 // Add adds names to the set. It ignores empty ones.

@@ -6,8 +6,8 @@ import (
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 )
 
-// Rules are what a service does with the request headers that its backend may trust. They are immutable, and the zero value
-// changes nothing.
+// Rules are what a service does with the request headers that its backend may trust. They are immutable, and the zero
+// value changes nothing.
 type Rules struct {
 	Edit              *Edit
 	FiltersForwarding bool        // the client's Forwarded and X-Forwarded-* are not forwarded unchanged
@@ -19,8 +19,8 @@ type Rules struct {
 type Owner struct {
 	Rules
 	Login Login // the user who is logged in at the owner service
-	// SharesBackend says that both services lead to one backend. No other backend gets the owner's fixed values, which may be
-	// secrets.
+	// SharesBackend says that both services lead to one backend. No other backend gets the owner's fixed values, which
+	// may be secrets.
 	SharesBackend bool
 }
 

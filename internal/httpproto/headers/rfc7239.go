@@ -170,8 +170,8 @@ func cutParam(element []byte, shortest int) (param, rest []byte) {
 	return http1.TrimBlanks(element[start:]), nil
 }
 
-// splitParam returns the name of a parameter, and its value without quotes and escapes. A value need not be a token, since
-// proxies are often configured to write host=example.com:8443 without quotes.
+// splitParam returns the name of a parameter, and its value without quotes and escapes. A value need not be a token,
+// since proxies are often configured to write host=example.com:8443 without quotes.
 func splitParam(param []byte) (name, value []byte) {
 	name, value, _ = bytes.Cut(param, []byte{'='})
 	name, value = http1.TrimBlanks(name), http1.TrimBlanks(value)

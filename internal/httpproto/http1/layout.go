@@ -9,9 +9,11 @@ type Layout uint8
 const (
 	// LayoutSorted is KAAZING Gateway's (protocol.md §1.4): HTTP/1.1, and all fields sorted by name.
 	LayoutSorted Layout = iota
-	// LayoutCloseLast repeats the client's version in the status line. Connection is the last field, except for HTTP/1.0.
+	// LayoutCloseLast repeats the client's version in the status line. Connection is the last field, except for
+	// HTTP/1.0.
 	LayoutCloseLast
-	// LayoutDateLast is net/http's: like LayoutCloseLast, but Date follows the sorted fields, and Set-Cookie is among them.
+	// LayoutDateLast is net/http's: like LayoutCloseLast, but Date follows the sorted fields, and Set-Cookie is among
+	// them.
 	LayoutDateLast
 )
 

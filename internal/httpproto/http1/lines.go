@@ -8,7 +8,8 @@ import "github.com/kzfast/kzfast/internal/util/checked"
 // must satisfy [IsPlainValue].
 type Line struct{ NameLen, Len uint32 }
 
-// IsPlainValue reports whether a parser reads a header value exactly as it was written: it is valid, and has no blanks around it.
+// IsPlainValue reports whether a parser reads a header value exactly as it was written: it is valid, and has no blanks
+// around it.
 func IsPlainValue(value []byte) bool {
 	return len(value) == 0 || value[0] > ' ' && value[len(value)-1] > ' ' && textEnd(value, 0) == len(value)
 }

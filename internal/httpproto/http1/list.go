@@ -34,7 +34,8 @@ func Items(list []byte, separator byte) iter.Seq[[]byte] {
 	}
 }
 
-// indexFrom returns the index of the first c in b from i on, or len(b). For the first few bytes, a loop is faster than a call.
+// indexFrom returns the index of the first c in b from i on, or len(b). For the first few bytes, a loop is faster than
+// a call.
 func indexFrom(b []byte, i int, c byte) int {
 	for near := min(i+4, len(b)); i < near; i++ {
 		if b[i] == c {

@@ -2,8 +2,8 @@ package http1
 
 import "bytes"
 
-// A Progress records how much of an incomplete request head has been checked, so that a head that arrives in many pieces
-// costs no more than a few passes. The zero value is the start of a head.
+// A Progress records how much of an incomplete request head has been checked, so that a head that arrives in many
+// pieces costs no more than a few passes. The zero value is the start of a head.
 type Progress struct {
 	checked int32  // number of bytes known to be valid
 	line    int32  // offset of the incomplete line; 0 while that is the request line

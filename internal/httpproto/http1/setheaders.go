@@ -1,7 +1,7 @@
 package http1
 
-// SetHeaders replaces the header lines of r, which reuses the memory of list from then on. The lines that frame the body
-// or name the host must stay as they were parsed.
+// SetHeaders replaces the header lines of r, which reuses the memory of list from then on. The lines that frame the
+// body or name the host must stay as they were parsed.
 func (r *Request) SetHeaders(list []Field) {
 	r.list, r.names = list, nameFilter{}
 	for i := range list {

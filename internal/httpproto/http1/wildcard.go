@@ -25,8 +25,8 @@ func CutLabel(authority []byte) (parent []byte, ok bool) {
 	return nil, false
 }
 
-// MatchWildcard returns the labels of authority that the asterisk in "*." + domain stands for, or nil if it does not match.
-// The two must agree in their ports, or both lack one.
+// MatchWildcard returns the labels of authority that the asterisk in "*." + domain stands for, or nil if it does not
+// match. The two must agree in their ports, or both lack one.
 func MatchWildcard(domain string, authority []byte) (labels []byte) {
 	for parent, ok := CutLabel(authority); ok && len(parent) >= len(domain); parent, ok = CutLabel(parent) {
 		if string(parent) == domain {

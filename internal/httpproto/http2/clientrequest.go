@@ -16,8 +16,8 @@ const (
 	schemeHTTPS   = 7
 )
 
-// AppendRequest appends the header block of the HTTP/1.1 request at the front of p, whose head must be complete, valid and
-// in origin form. It returns the framing of the body, and what follows the head. secure selects the scheme https.
+// AppendRequest appends the header block of the HTTP/1.1 request at the front of p, whose head must be complete, valid
+// and in origin form. It returns the framing of the body, and what follows the head. secure selects the scheme https.
 func AppendRequest(dst, p []byte, secure bool) (_ []byte, body http1.Body, rest []byte) {
 	line, lines := cutLine(p)
 	method, line, _ := bytes.Cut(line, []byte{' '})

@@ -75,7 +75,8 @@ func kindOfValue(v []byte) valueKind {
 	return oddValue
 }
 
-// isConnectionSpecific reports whether HTTP/2 forbids the field with that name, which is in lower case (RFC 9113 §8.2.2).
+// isConnectionSpecific reports whether HTTP/2 forbids the field with that name, which is in lower case (RFC
+// 9113 §8.2.2).
 func isConnectionSpecific(name []byte) bool {
 	switch string(name) {
 	case "connection", "proxy-connection", "keep-alive", "transfer-encoding", "upgrade":

@@ -15,8 +15,8 @@ import (
 //	 ◀─────── ▲           ▲
 //	  Before  anchor      the message: Since is 4
 //
-// An id names an anchor, the time at which the issuer received it, and the number of messages behind it. It also has a hash
-// of the messages from before the anchor up to the message itself. There are two kinds of anchor:
+// An id names an anchor, the time at which the issuer received it, and the number of messages behind it. It also has a
+// hash of the messages from before the anchor up to the message itself. There are two kinds of anchor:
 //
 //   - A message whose window, the last eight messages, has not occurred within the last 2*Skew. In a busy feed most messages
 //     are such anchors. The hash begins at an anchor too, because the issuer may have joined in the middle of a run of equal
@@ -24,9 +24,10 @@ import (
 //   - A message that ends a silence of more than 2*Skew. It needs no history, so it serves quiet feeds and young members.
 //
 // The resolver takes the first message that it received no earlier than Skew before the id's time, with the same window
-// unless the anchor ended a silence, and compares the hash. If both members receive the same messages in the same order, each
-// within Skew of the other, clocks included, it finds the right message or none: an earlier candidate would have reached the
-// issuer within 2*Skew before the anchor, which would then be no anchor. If their feeds differ, so does the hash.
+// unless the anchor ended a silence, and compares the hash. If both members receive the same messages in the same
+// order, each within Skew of the other, clocks included, it finds the right message or none: an earlier candidate would
+// have reached the issuer within 2*Skew before the anchor, which would then be no anchor. If their feeds differ, so
+// does the hash.
 
 const (
 	window = 8 // messages hashed to locate an anchor

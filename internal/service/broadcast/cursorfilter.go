@@ -1,7 +1,7 @@
 package broadcast
 
-// A filter is a Bloom filter of window hashes, so it has false positives but no false negatives. Each entry sets four bits of
-// one 64-bit word, and there is one word for every three expected entries.
+// A filter is a Bloom filter of window hashes, so it has false positives but no false negatives. Each entry sets four
+// bits of one 64-bit word, and there is one word for every three expected entries.
 type filter struct {
 	words []uint64
 	n     int

@@ -95,8 +95,8 @@ func (h *hub) store(limit int) {
 	}
 }
 
-// retainPass holds the bursts of the current pass in the backlog for a subscriber that has fallen behind, and returns the
-// number of the first.
+// retainPass holds the bursts of the current pass in the backlog for a subscriber that has fallen behind, and returns
+// the number of the first.
 func (h *hub) retainPass() uint64 {
 	if !h.pass.stored {
 		h.store(h.window)

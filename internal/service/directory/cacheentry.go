@@ -55,8 +55,8 @@ func (k *cacheEntry) bytes() int64 {
 	return int64(n)
 }
 
-// claimRefresh reports whether the entry is older than maxAge, so that the file must be read again. Only one caller gets true;
-// the others keep using the entry.
+// claimRefresh reports whether the entry is older than maxAge, so that the file must be read again. Only one caller
+// gets true; the others keep using the entry.
 func (k *cacheEntry) claimRefresh() bool {
 	now, read := int64(time.Since(epoch)), k.read.Load()
 	return time.Duration(now-read) > maxAge && k.read.CompareAndSwap(read, now)

@@ -80,8 +80,8 @@ func (h *Handler) isFolderRoute(t target, request http.Header) bool {
 		h.has(h.fallback, false) && h.isPage(t.name, []byte(request.Get(fetchDest)), []byte(request.Get("Accept")))
 }
 
-// isPage reports whether a request is for a route of an application, rather than for a script, an image or another asset.
-// A dot alone does not tell: /users/jane.doe is a route.
+// isPage reports whether a request is for a route of an application, rather than for a script, an image or another
+// asset. A dot alone does not tell: /users/jane.doe is a route.
 func (h *Handler) isPage(name string, dest, accept []byte) bool {
 	switch string(dest) {
 	case "document", "iframe", "frame":
@@ -112,7 +112,8 @@ func (k *cacheEntry) isFallback() bool { return strings.HasPrefix(k.path, fallba
 // maxListed is the maximum number of names in a baseListing.
 const maxListed = 1 << 10
 
-// A baseListing has the names in the base directory, so that a loop can tell most routes from files without looking them up.
+// A baseListing has the names in the base directory, so that a loop can tell most routes from files without looking
+// them up.
 type baseListing struct {
 	names    []string // names is sorted, and lowercased for case-insensitive file systems. It is nil if unknown.
 	listedAt time.Time

@@ -11,7 +11,8 @@ import (
 	"path/filepath"
 )
 
-// A 404 tells the client nothing about the disk. This file tells the operator which file was looked for, and why it is not served.
+// A 404 tells the client nothing about the disk. This file tells the operator which file was looked for, and why it is
+// not served.
 
 var (
 	errDotFile    = errors.New("names that begin with a dot are hidden (kz:dotfiles)")
@@ -50,8 +51,8 @@ func (h *Handler) report(name string, err error) {
 	}
 }
 
-// Observed returns a handler like h that caches and logs nothing. It calls observe for each file that it looks for, with a
-// nil error for the one that it serves.
+// Observed returns a handler like h that caches and logs nothing. It calls observe for each file that it looks for,
+// with a nil error for the one that it serves.
 func (h *Handler) Observed(observe func(file string, err error)) (http.Handler, error) {
 	o := h.options
 	o.Memory, o.Dates = nil, nil

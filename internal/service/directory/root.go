@@ -2,8 +2,8 @@ package directory
 
 import "net/http"
 
-// ServesRoot reports whether a request with that method for the base directory gets a page. Like [Handler.Serve], it reads
-// only metadata from the disk.
+// ServesRoot reports whether a request with that method for the base directory gets a page. Like [Handler.Serve], it
+// reads only metadata from the disk.
 func (h *Handler) ServesRoot(method []byte) bool {
 	if string(method) != http.MethodGet && string(method) != http.MethodHead {
 		return false

@@ -19,8 +19,9 @@ const (
 	maxConcurrent = 256
 )
 
-// Serve implements [loophttp.Handler]. A file that is in memory, and that has not changed on disk, is served at once, and so is a
-// small one in the page cache. Every other request may wait for the disk, and goes to [Handler.ServeHTTP] in a goroutine.
+// Serve implements [loophttp.Handler]. A file that is in memory, and that has not changed on disk, is served at once,
+// and so is a small one in the page cache. Every other request may wait for the disk, and goes to [Handler.ServeHTTP]
+// in a goroutine.
 func (h *Handler) Serve(rc loophttp.RequestContext) loophttp.RequestHandler {
 	r, method := rc.Request().Head, string(rc.Request().Method)
 	if method != http.MethodGet && method != http.MethodHead || method != string(r.Method) || r.HasBody() {

@@ -8,8 +8,8 @@ import (
 
 func init() { columns.Register("sending", new(SendingSnapshot)) }
 
-// A SendingSnapshot is the snapshot of a response that is being sent from the cache. Content is the whole file, which the
-// snapshot stores only once for all of its clients.
+// A SendingSnapshot is the snapshot of a response that is being sent from the cache. Content is the whole file, which
+// the snapshot stores only once for all of its clients.
 type SendingSnapshot struct {
 	Content      []byte
 	Offset, Left int // These are the start and length of the unsent part of Content.

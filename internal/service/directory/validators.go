@@ -18,7 +18,8 @@ import (
 // version. Inode and ctime would, but they differ between cluster members. The ETag therefore includes a checksum of
 // the content.
 
-// maxSummed is the size in bytes of the largest file whose checksum covers all of it. That of a larger one covers both ends.
+// maxSummed is the size in bytes of the largest file whose checksum covers all of it. That of a larger one covers both
+// ends.
 const maxSummed = 16 << 20
 
 // entityTag returns the weak ETag of f. It is the same on all members that serve copies of one tree (protocol.md §8.1).
@@ -37,8 +38,9 @@ var weakPrefix = []byte("W/")
 
 func isStrong(tag []byte) bool { return len(tag) > 0 && tag[0] == '"' }
 
-// isPlaceholder reports whether t is a time that tools put in place of the real one: 1970 for Nix, 1980 for buildpacks, 1985
-// for npm, and the first second of 2000 for Bazel. From such a Last-Modified, a browser would infer years of freshness.
+// isPlaceholder reports whether t is a time that tools put in place of the real one: 1970 for Nix, 1980 for buildpacks,
+// 1985 for npm, and the first second of 2000 for Bazel. From such a Last-Modified, a browser would infer years of
+// freshness.
 func isPlaceholder(t time.Time) bool {
 	const year1986, year2000 = 504921600, 946684800
 	return t.Unix() < year1986 || t.Unix() == year2000

@@ -192,7 +192,8 @@ func (d *Download) read(loop session.Loop, n int64) {
 	})
 }
 
-// abort aborts the response because the file has shrunk or cannot be read, so that the client sees that it is incomplete.
+// abort aborts the response because the file has shrunk or cannot be read, so that the client sees that it is
+// incomplete.
 func (d *Download) abort() {
 	rc := d.req
 	d.Disconnected()

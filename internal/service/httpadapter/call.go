@@ -14,8 +14,8 @@ import (
 	"github.com/kzfast/kzfast/internal/session/loophttp"
 )
 
-// A call is the state of one request to an [http.Handler]. It is the [loophttp.RequestHandler] that passes the handler's
-// output to the client.
+// A call is the state of one request to an [http.Handler]. It is the [loophttp.RequestHandler] that passes the
+// handler's output to the client.
 type call struct {
 	loophttp.NopRequestHandler
 	// The following fields are set before the handler's goroutine starts.

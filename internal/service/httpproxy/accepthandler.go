@@ -84,7 +84,8 @@ func (s *acceptHandler) serve(v loophttp.Requester, rc loophttp.RequestContext) 
 	return requestHandler{c}
 }
 
-// rejectionStatus returns the error status for a request that must not be forwarded (CONNECT, or a proxy loop), or else 0.
+// rejectionStatus returns the error status for a request that must not be forwarded (CONNECT, or a proxy loop), or else
+// 0.
 func (s *acceptHandler) rejectionStatus(v loophttp.Requester, r *http1.Request) int {
 	if string(v.Request().Method) == http.MethodConnect {
 		return http.StatusMethodNotAllowed

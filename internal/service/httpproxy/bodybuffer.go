@@ -12,8 +12,8 @@ import (
 // goroutine.
 type BufferUsage struct{ atomic.Int64 }
 
-// pieceBytes is the size of the pieces of a bodyBuffer. A large body is never copied as a whole, and its memory is freed as
-// the backend reads it.
+// pieceBytes is the size of the pieces of a bodyBuffer. A large body is never copied as a whole, and its memory is
+// freed as the backend reads it.
 const pieceBytes = 64 << 10
 
 // A bodyBuffer holds the unsent part of a request body, in the client's transfer encoding.

@@ -295,7 +295,8 @@ func (c *connection) finishRequest() loophttp.Requester {
 	return v
 }
 
-// isIntact reports whether the loop has not panicked since the dial. A panic may leave half a request on any connection.
+// isIntact reports whether the loop has not panicked since the dial. A panic may leave half a request on any
+// connection.
 func (c *connection) isIntact() bool { return c.w.Reuse.Allows(c.mark) }
 
 // close closes the backend connection gracefully. The caller must finish any request in flight.

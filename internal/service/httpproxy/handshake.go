@@ -77,8 +77,8 @@ func (h *Handler) ResponseRewriter(w *session.Worker, r *session.Request) func(*
 	}
 }
 
-// acceptHandlerOf returns the handler of the accept URI that has the accept path of r, preferring one with the same host and
-// port.
+// acceptHandlerOf returns the handler of the accept URI that has the accept path of r, preferring one with the same
+// host and port.
 func (h *Handler) acceptHandlerOf(r *session.Request) *acceptHandler {
 	best, requested := h.accepts[0], authority(session.Proto(r.Secure), string(r.Head.Authority))
 	for _, s := range h.accepts {

@@ -11,8 +11,9 @@ import (
 	"github.com/kzfast/kzfast/internal/util/buffers"
 )
 
-// The transport of a connection to a gRPC backend is an [h2client.Conn], which translates between HTTP/1.1 and HTTP/2. This
-// file has what HTTP/1.1 cannot express: a call that ends without its connection, and one that is known to be unprocessed.
+// The transport of a connection to a gRPC backend is an [h2client.Conn], which translates between HTTP/1.1 and HTTP/2.
+// This file has what HTTP/1.1 cannot express: a call that ends without its connection, and one that is known to be
+// unprocessed.
 
 // maxRefusals limits how often a gRPC call is retried after a backend has refused it.
 const maxRefusals = 3

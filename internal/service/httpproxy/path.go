@@ -16,8 +16,8 @@ import (
 //
 // The path of a gRPC call names its method, and is not changed.
 
-// appendPath appends the path to request from the backend. subpath is the rest of the client's path after the accept URI
-// a.
+// appendPath appends the path to request from the backend. subpath is the rest of the client's path after the accept
+// URI a.
 func (rw *rewriter) appendPath(dst []byte, a *accept, subpath []byte) []byte {
 	if rw.isGRPC {
 		return append(append(dst, a.root...), subpath...)
@@ -31,8 +31,8 @@ func (rw *rewriter) appendPath(dst []byte, a *accept, subpath []byte) []byte {
 	return append(append(dst, rw.base...), subpath...)
 }
 
-// replacePath replaces the connect URI's path at the front of target by base, or by root if target names that path itself
-// without a trailing slash. It reports false if target lies elsewhere.
+// replacePath replaces the connect URI's path at the front of target by base, or by root if target names that path
+// itself without a trailing slash. It reports false if target lies elsewhere.
 func (rw *rewriter) replacePath(target, root, base string) (string, bool) {
 	if rest, ok := strings.CutPrefix(target, rw.base); ok {
 		return base + rest, true

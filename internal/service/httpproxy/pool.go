@@ -70,8 +70,8 @@ type poolEntry struct {
 	reserved         bool // The connection counts against Options.KeepAlivePerAddress.
 }
 
-// freshTime is how long a connection may have been idle for a request that must not be sent twice, unless the backend has
-// announced its timeout: some servers close idle connections after two seconds.
+// freshTime is how long a connection may have been idle for a request that must not be sent twice, unless the backend
+// has announced its timeout: some servers close idle connections after two seconds.
 const freshTime = time.Second
 
 // surplusTime is how long a connection stays idle before it counts against Options.KeepAlivePerAddress, so that busy
@@ -118,8 +118,8 @@ func (s *acceptHandler) take(v loophttp.Requester, lease upstream.Lease) (c *con
 	return c, err
 }
 
-// idle takes an idle connection to an endpoint out of p, or returns nil. noRetry says that the request cannot be retried.
-// A connection through a tunnel serves only the client address that the inner gateway was told.
+// idle takes an idle connection to an endpoint out of p, or returns nil. noRetry says that the request cannot be
+// retried. A connection through a tunnel serves only the client address that the inner gateway was told.
 func (h *Handler) idle(p *idlePool, at *upstream.Endpoint, isCall bool, v loophttp.Requester, noRetry bool) *connection {
 	key := idleKey{endpoint: at, isCall: isCall}
 	if h.backends[at.Backend.Index].Reversed {
@@ -274,8 +274,8 @@ func (p *idlePool) empty() {
 	p.closeIdle(func(*upstream.Endpoint) bool { return true })
 }
 
-// Evict implements [transport.IdleConn]. It closes the idle connection, whose file descriptor is freed at the end of the loop's
-// turn.
+// Evict implements [transport.IdleConn]. It closes the idle connection, whose file descriptor is freed at the end of
+// the loop's turn.
 func (c *connection) Evict() {
 	if c.h.o.Resources().ReserveTimeWait(c.lease.Endpoint().Addr) {
 		c.closeSocket(session.Transport.CloseFast)

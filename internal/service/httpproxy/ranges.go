@@ -2,8 +2,8 @@ package httpproxy
 
 import "github.com/kzfast/kzfast/internal/httpproto/http1"
 
-// A compressingRequest is a request whose response the server may compress. A byte range of the uncompressed body cannot
-// resume such a response.
+// A compressingRequest is a request whose response the server may compress. A byte range of the uncompressed body
+// cannot resume such a response.
 type compressingRequest interface {
 	RejectsRange(status int, fields []http1.Field) bool
 	RetryWithoutRange()

@@ -104,7 +104,8 @@ func (c *connection) requestURL() *url.URL {
 	return u
 }
 
-// redirectedHead returns the request head for the target of a redirect, without credentials if it leaves the host or TLS.
+// redirectedHead returns the request head for the target of a redirect, without credentials if it leaves the host or
+// TLS.
 func (c *connection) redirectedHead(to *url.URL) []byte {
 	var r http1.Request
 	_, _ = r.Parse(c.requestHead, noLimits)

@@ -2,7 +2,8 @@ package httpproxy
 
 import "regexp"
 
-// refreshURL finds the URL in the value of a Refresh header, in the forms that browsers take: "0;url=/x", "5, URL='/x'", "0 /x".
+// refreshURL finds the URL in the value of a Refresh header, in the forms that browsers take: "0;url=/x", "5,
+// URL='/x'", "0 /x".
 var refreshURL = regexp.MustCompile(`(?i)^[\d.]+(?:\s*[;,]\s*|\s+)(?:url\s*=\s*)?(?:'([^']*)|"([^"]*)|(.*))`)
 
 // mapRefresh applies mapURL to the URL in the value of a Refresh header, if it has one.

@@ -188,8 +188,8 @@ func appendField[N, V string | []byte](dst []byte, name N, value V) []byte {
 	return append(append(dst, value...), '\r', '\n')
 }
 
-// isForwarded reports whether the client's header with this name is forwarded to the backend. listed has the names in the
-// Connection header.
+// isForwarded reports whether the client's header with this name is forwarded to the backend. listed has the names in
+// the Connection header.
 func (s *acceptHandler) isForwarded(name, listed []byte) bool {
 	o := &s.h.o
 	switch {

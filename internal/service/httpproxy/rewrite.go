@@ -109,8 +109,8 @@ func isPathAbsolute(location string) bool {
 	return strings.HasPrefix(location, "/") && !strings.HasPrefix(location, "//")
 }
 
-// mapWithScheme maps a Location that begins with "//" as one with the backend's scheme. If that leads to the gateway, the
-// result has no scheme either, since the client knows better which one it uses.
+// mapWithScheme maps a Location that begins with "//" as one with the backend's scheme. If that leads to the gateway,
+// the result has no scheme either, since the client knows better which one it uses.
 func (rw *rewriter) mapWithScheme(location string, mapWhole func(string) string) string {
 	whole := rw.scheme + ":" + location
 	if mapped, ok := rw.applyMappings(whole); ok {
@@ -131,7 +131,8 @@ func (rw *rewriter) applyMappings(location string) (string, bool) {
 }
 
 // splitLocation parses an http or https URL without user information. path is all that follows the authority, as the
-// backend wrote it, and begins with a slash. It is not parsed, since browsers take more than net/url does, such as a bare %.
+// backend wrote it, and begins with a slash. It is not parsed, since browsers take more than net/url does, such as a
+// bare %.
 func splitLocation(location string) (u *url.URL, path string, ok bool) {
 	scheme, rest, _ := strings.Cut(location, "://")
 	end := strings.IndexAny(rest+"/", "/?#")

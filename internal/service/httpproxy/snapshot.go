@@ -54,7 +54,8 @@ type RequestSnapshot struct {
 	Responding, KeepAlive, Dechunk, Duplex, Trails bool
 }
 
-// A RequestHeadSnapshot is the snapshot of a requestInfo: the facts about a request that are needed to handle its response.
+// A RequestHeadSnapshot is the snapshot of a requestInfo: the facts about a request that are needed to handle its
+// response.
 type RequestHeadSnapshot struct {
 	Age                                   time.Duration
 	Head, HTTP10, Waits, Told, Once, GRPC bool

@@ -70,8 +70,8 @@ func (t *trailers) takeChunks(p []byte) (n int) {
 	}
 }
 
-// isForwarded reports whether the trailer with this name is forwarded. Fields that route or frame a request never are (RFC
-// 9110 §6.5.1).
+// isForwarded reports whether the trailer with this name is forwarded. Fields that route or frame a request never are
+// (RFC 9110 §6.5.1).
 func (t *trailers) isForwarded(name []byte) bool {
 	isReserved := slices.ContainsFunc(t.s.h.o.Reserved, func(reserved string) bool { return headers.Alike(name, reserved) })
 	isReserved = isReserved || slices.ContainsFunc(t.owners, func(o *session.Route) bool { return o.Options.Reserves != nil && o.Options.Reserves(name) })

@@ -128,8 +128,8 @@ func (s *byteStream) passBackendEnd(backend session.Dialed, frame closeFrame) {
 
 func (s *byteStream) hasBackend() bool { return s.p.backend != nil && s.p.isConnected() }
 
-// Cut closes both the client and the backend connection, as their [streamState] requires. It reports false if the client
-// is already closed.
+// Cut closes both the client and the backend connection, as their [streamState] requires. It reports false if the
+// client is already closed.
 func (s *byteStream) Cut(code wsproto.Code, reason string) bool {
 	if !s.isOpen() {
 		return false
@@ -158,8 +158,8 @@ func (s *byteStream) endBoth(frame closeFrame) {
 	if s.hasBackend() {
 		sides = append(sides, p.backend)
 	}
-	// Close the TCP side first: closing a WebSocket can end the session at once, and the TCP side would then get a FIN even if
-	// a reset is due.
+	// Close the TCP side first: closing a WebSocket can end the session at once, and the TCP side would then get a FIN
+	// even if a reset is due.
 	for _, side := range sides {
 		if isBytes(side) {
 			streamOf(side).Cut(needsReset)

@@ -18,13 +18,13 @@ import (
 type Forwarding struct {
 	Client     bool // Client forwards the path, query and headers of the client's request.
 	PublicHost bool // PublicHost also forwards the client's Host header, instead of naming the backend.
-	// NoConventions treats the special query parameters and the X-Origin header of KAAZING's client libraries as ordinary
-	// data: the gateway ignores them, and forwards them to the backend.
+	// NoConventions treats the special query parameters and the X-Origin header of KAAZING's client libraries as
+	// ordinary data: the gateway ignores them, and forwards them to the backend.
 	NoConventions bool
 	// Hidden reports whether a cookie is withheld from backends; nil hides none.
 	Hidden func(name []byte) bool
-	// RequestIDHeader names the header that carries the request ID to the backend, even if nothing else is forwarded. If the
-	// name is empty, no ID is sent.
+	// RequestIDHeader names the header that carries the request ID to the backend, even if nothing else is forwarded.
+	// If the name is empty, no ID is sent.
 	RequestIDHeader string
 }
 
@@ -118,9 +118,9 @@ func (f *Forwarding) fieldsOf(r *session.Request) (fields []http1.Field) {
 	})
 }
 
-// isGatewayField reports whether a request header is withheld from the backend because it belongs to the handshake, to a
-// body or to the gateway's own protocols. Names with an underscore are withheld too, since CGI and WSGI confuse "_" with
-// "-".
+// isGatewayField reports whether a request header is withheld from the backend because it belongs to the handshake, to
+// a body or to the gateway's own protocols. Names with an underscore are withheld too, since CGI and WSGI confuse "_"
+// with "-".
 func (f *Forwarding) isGatewayField(name []byte) bool {
 	for _, prefix := range [...]string{"Sec-WebSocket-", "X-WebSocket-", "Kz-", "Proxy-Connection"} {
 		if http1.HasPrefix(name, prefix) {

@@ -13,8 +13,8 @@ import (
 // This file interprets how one side of a proxied session ended: as a confirmation that the other side's messages
 // arrived, or as a failure.
 
-// A closeFrame is the close code and reason with which a side has ended. Protocols without Close frames, such as TCP, use
-// the nearest code.
+// A closeFrame is the close code and reason with which a side has ended. Protocols without Close frames, such as TCP,
+// use the nearest code.
 type closeFrame struct {
 	code   wsproto.Code
 	reason string

@@ -16,8 +16,8 @@ import (
 	"github.com/kzfast/kzfast/wsproto"
 )
 
-// A backendState is the progress of connecting a client to a backend. A failed dial leads back to stateIdle, and a change
-// of backend to stateQueued. If the connection ends in any other way, the state does not change.
+// A backendState is the progress of connecting a client to a backend. A failed dial leads back to stateIdle, and a
+// change of backend to stateQueued. If the connection ends in any other way, the state does not change.
 type backendState uint8
 
 const (
@@ -77,8 +77,8 @@ func (p *pair) dial() { p.attempt().Start() }
 // A caller adapts a pair to [upstream.Caller], the callbacks by which the backend pool drives dialing and retries.
 type caller struct{ *pair }
 
-// OnAcquired is called after the pool has tried to select a backend. If a reload has happened meanwhile, OnAcquired moves
-// the session to the new configuration, and reports false if the new configuration rejects the client.
+// OnAcquired is called after the pool has tried to select a backend. If a reload has happened meanwhile, OnAcquired
+// moves the session to the new configuration, and reports false if the new configuration rejects the client.
 func (p caller) OnAcquired(error) bool {
 	if !p.moveTo(serviceOf(&p.lease)) {
 		return false
@@ -112,8 +112,8 @@ func (p caller) Dial() {
 	}
 }
 
-// MayRetry logs the failed connection attempt, and reports whether the pool may try another backend. If not, it has dealt
-// with the client itself.
+// MayRetry logs the failed connection attempt, and reports whether the pool may try another backend. If not, it has
+// dealt with the client itself.
 func (p caller) MayRetry(err error) bool {
 	p.logAttempt(err)
 	switch f := p.handover; {
@@ -270,8 +270,8 @@ func (p *pair) isServerFault(status int) bool {
 // apply.
 func (p *pair) IsQueued() bool { return p.lease.Admission().IsQueued(clock() - p.began) }
 
-// PromiseSlot reports whether ending this session would unblock a client that waits at the backend's connection limit. If
-// so, the caller must end the session soon. It is used for resumable sessions whose own clients are disconnected.
+// PromiseSlot reports whether ending this session would unblock a client that waits at the backend's connection limit.
+// If so, the caller must end the session soon. It is used for resumable sessions whose own clients are disconnected.
 func (p *pair) PromiseSlot() bool { return p.lease.PromiseSlot() }
 
 // countSend counts a failed handshake on ch if the backend's application may have seen it. A connection that was

@@ -53,8 +53,8 @@ func (p *pair) onBackendLost(cause error, connected bool) {
 // minEmptyLifetime is how long a connection that has carried no data must last for its EOF to count as orderly.
 const minEmptyLifetime = time.Second
 
-// countLoss records that the backend connection has ended or could not be opened. If cause is a failure, it counts against
-// the backend's health.
+// countLoss records that the backend connection has ended or could not be opened. If cause is a failure, it counts
+// against the backend's health.
 func (p *pair) countLoss(cause error, connected bool) {
 	if connected {
 		session.BackendEnded(p.client, cause)

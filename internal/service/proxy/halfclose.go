@@ -13,8 +13,8 @@ import (
 // This file handles TCP half-closes: a FIN is forwarded to the other side, while data keeps flowing in the opposite
 // direction.
 
-// halfClosedIdleTimeout is how long a client may stay silent after its backend has sent a FIN. The backend may have closed
-// fully, which looks like a half-close, and the client still counts against the backend's connection limit.
+// halfClosedIdleTimeout is how long a client may stay silent after its backend has sent a FIN. The backend may have
+// closed fully, which looks like a half-close, and the client still counts against the backend's connection limit.
 const halfClosedIdleTimeout = 30 * time.Second
 
 func isBytes(ch session.Channel) bool { return ch != nil && ch.Kind() == session.KindBytes }
@@ -66,16 +66,16 @@ func (p *pair) forwardBackendFIN() bool {
 	return true
 }
 
-// watchHalfClosedClient polls for the end of a client that has sent its FIN. It is not read from any more, so nothing else would
-// notice that its keepalive probes have failed while the backend is silent.
+// watchHalfClosedClient polls for the end of a client that has sent its FIN. It is not read from any more, so nothing
+// else would notice that its keepalive probes have failed while the backend is silent.
 func (p *pair) watchHalfClosedClient() {
 	if p.hasClientClosed() && p.isConnected() && !p.awaitsReset() {
 		streamOf(p.backend).SetTimeout(halfClosedIdleTimeout)
 	}
 }
 
-// holdBackendFIN reports whether to delay passing the backend's FIN to a WebSocket client whose data is still queued, and
-// if so sets a timer to check again. The client could mistake an early Close frame for a confirmation of delivery.
+// holdBackendFIN reports whether to delay passing the backend's FIN to a WebSocket client whose data is still queued,
+// and if so sets a timer to check again. The client could mistake an early Close frame for a confirmation of delivery.
 func (p *pair) holdBackendFIN() bool {
 	if !p.hasControlFrames() {
 		return false

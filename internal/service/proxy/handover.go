@@ -14,8 +14,8 @@ import (
 	"github.com/kzfast/kzfast/wsproto"
 )
 
-// resumeHeader carries an opaque session token. A backend sets it in its handshake response, and the gateway sends it to
-// the next backend if the client is moved there.
+// resumeHeader carries an opaque session token. A backend sets it in its handshake response, and the gateway sends it
+// to the next backend if the client is moved there.
 const resumeHeader = "Kz-Resume"
 
 // A client is closed when maxHops backends in a row have each dropped it within hopTime.
@@ -91,8 +91,8 @@ func (p *pair) confirmsAll(answer closeFrame, cause error) bool {
 	return p.handover != nil && info.hasCount && info.processed >= p.handover.Count()
 }
 
-// tryHandover queues the client for another backend after its backend connection has ended. It reports whether the session
-// continues.
+// tryHandover queues the client for another backend after its backend connection has ended. It reports whether the
+// session continues.
 func (p *pair) tryHandover(code wsproto.Code, reason []byte, cause error) bool {
 	f, s := p.handover, p.s
 	if f == nil || p.isCutOff() {

@@ -9,8 +9,8 @@ import (
 	"github.com/kzfast/kzfast/internal/upstream"
 )
 
-// A HandoverSnapshot saves, for a binary upgrade, what is needed to move a client to another backend: its request, resume
-// token and recent messages. Its field names are part of the snapshot format.
+// A HandoverSnapshot saves, for a binary upgrade, what is needed to move a client to another backend: its request,
+// resume token and recent messages. Its field names are part of the snapshot format.
 type HandoverSnapshot struct {
 	Request *RequestSnapshot // Request is nil if nothing of the client's request is forwarded.
 	Token   []byte
@@ -21,8 +21,8 @@ type HandoverSnapshot struct {
 	Answer  bool          // A message from the backend has been forwarded in part.
 	Since   time.Duration // Since is how long the client has been waiting, or else connected.
 
-	// QueuedAt is when the wait began, from upstream.WaitStartToWallClock. It is zero for a connected client, and in releases up
-	// to 1.7.0.
+	// QueuedAt is when the wait began, from upstream.WaitStartToWallClock. It is zero for a connected client, and in
+	// releases up to 1.7.0.
 	QueuedAt time.Time
 
 	Sent, From   uint64 // Sent counts the messages sent to the backend. From numbers the oldest message saved for replay.

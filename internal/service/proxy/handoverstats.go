@@ -10,7 +10,8 @@ import (
 	"github.com/kzfast/kzfast/internal/util/latency"
 )
 
-// A HandoverResult is the outcome of an attempt to move a connected client to another backend: success, or why it failed.
+// A HandoverResult is the outcome of an attempt to move a connected client to another backend: success, or why it
+// failed.
 type HandoverResult uint8
 
 const (
@@ -148,6 +149,6 @@ func (s *HandoverStats) Totals() HandoverTotals {
 	return t
 }
 
-// Gaps returns a histogram of how long clients waited between losing one backend and getting the next: the bucket counts
-// and the sum of the waits, in the format of [latency.Histogram.Read].
+// Gaps returns a histogram of how long clients waited between losing one backend and getting the next: the bucket
+// counts and the sum of the waits, in the format of [latency.Histogram.Read].
 func (s *HandoverStats) Gaps() (counts []uint64, sum float64) { return s.gaps.Read() }

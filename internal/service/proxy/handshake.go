@@ -32,16 +32,17 @@ type handshake struct {
 	forwards bool // The client's request goes to the backend, and the backend's response to the client.
 }
 
-// CanForwardHandshake reports whether every backend has a WebSocket handshake, whose response [Service.ForwardHandshake] can wait for.
+// CanForwardHandshake reports whether every backend has a WebSocket handshake, whose response
+// [Service.ForwardHandshake] can wait for.
 func (s *Service) CanForwardHandshake() bool { return s.hasHandshakes }
 
 func haveHandshakes(targets []Target) bool {
 	return !slices.ContainsFunc(targets, func(t Target) bool { return t.WebSocket == nil || t.WebSocket.Emulated })
 }
 
-// ForwardHandshake is a [session.HandshakeFunc] that tries each backend until one responds. Unless the client's request is
-// forwarded, the backend only chooses the subprotocol, and the client learns of a rejection by a close code. With the
-// gateway's own sticky cookie, which names the backend, the client waits for backends of any kind.
+// ForwardHandshake is a [session.HandshakeFunc] that tries each backend until one responds. Unless the client's request
+// is forwarded, the backend only chooses the subprotocol, and the client learns of a rejection by a close code. With
+// the gateway's own sticky cookie, which names the backend, the client waits for backends of any kind.
 func (s *Service) ForwardHandshake(w *session.Worker, r *session.Request, respond func(*session.HandshakeResponse)) (cancel func()) {
 	client := r.Client.RemoteAddr()
 	q := &handshake{clientRequest: s.clientRequestOf(client, r), protocols: r.Protocols, client: client, respond: respond, forwards: s.o.Forwarding.Client}
@@ -135,8 +136,8 @@ func (p *pair) cancelHandshake() {
 // awaitsResponse reports whether a client waits for the backend's response.
 func (p *pair) awaitsResponse() bool { return p.handshake != nil && p.handshake.respond != nil }
 
-// HandshakeAccepted handles the backend's 101 response r, which selects the subprotocol protocol. It prepares the response
-// for a waiting client, or asks for a redial if the client was already told another subprotocol.
+// HandshakeAccepted handles the backend's 101 response r, which selects the subprotocol protocol. It prepares the
+// response for a waiting client, or asks for a redial if the client was already told another subprotocol.
 func (p *pair) HandshakeAccepted(r *http1.Response, protocol string) {
 	if p.handover != nil {
 		p.handover.onAccepted(r)
@@ -162,8 +163,8 @@ func (p *pair) HandshakeAccepted(r *http1.Response, protocol string) {
 // maxRejectionBody limits the body of a rejection that is forwarded to the client, in bytes.
 const maxRejectionBody = 64 << 10
 
-// HandshakeRejected prepares to forward r, a backend's response other than 101, to the client. body is what has arrived so
-// far, and ended says that no more will. It reports whether it waits for more of the body.
+// HandshakeRejected prepares to forward r, a backend's response other than 101, to the client. body is what has arrived
+// so far, and ended says that no more will. It reports whether it waits for more of the body.
 func (p *pair) HandshakeRejected(r *http1.Response, body []byte, ended bool) (waits bool) {
 	if p.handover != nil {
 		p.handover.onRejected(r)

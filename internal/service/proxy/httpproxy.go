@@ -47,7 +47,8 @@ func (s *Service) openPool() *upstream.Pool {
 
 func (s *Service) ownsPool() bool { return s.o.HTTPProxy == nil }
 
-// followsHTTPProxy reports whether WebSocket handshakes follow the header rules of the HTTP proxy that shares the backend pool.
+// followsHTTPProxy reports whether WebSocket handshakes follow the header rules of the HTTP proxy that shares the
+// backend pool.
 func (s *Service) followsHTTPProxy() bool { return s.o.HTTPProxy != nil && !s.o.Separate }
 
 // stats returns the statistics of the service's own connections, by target.
@@ -61,8 +62,8 @@ func (s *Service) stats() (list []*upstream.Stats) {
 	return list
 }
 
-// httpProxyFields returns the headers that the HTTP proxy would forward for r, except those generated for each WebSocket
-// handshake.
+// httpProxyFields returns the headers that the HTTP proxy would forward for r, except those generated for each
+// WebSocket handshake.
 func (s *Service) httpProxyFields(r *session.Request) []http1.Field {
 	fields := []http1.Field{} // The result must not be nil, which would mean that the request is not forwarded.
 	for _, f := range s.o.HTTPProxy.RequestFields(r) {
@@ -82,8 +83,9 @@ func (s *Service) httpProxyFields(r *session.Request) []http1.Field {
 	return fields
 }
 
-// isFailedHandshake reports whether a backend shared with an HTTP proxy accepted the connection ch, and then dropped it or
-// responded with a gateway error. A client can provoke both, so neither may mark the backend as down for HTTP requests.
+// isFailedHandshake reports whether a backend shared with an HTTP proxy accepted the connection ch, and then dropped it
+// or responded with a gateway error. A client can provoke both, so neither may mark the backend as down for HTTP
+// requests.
 func (p *pair) isFailedHandshake(ch session.Dialed) bool {
 	if ws := websocket.Of(ch); ws == nil || p.s.ownsPool() || !p.awaitsResponse() || !ws.WasReached() || upstream.IsDropped(ws.Cause()) {
 		return false
@@ -92,8 +94,8 @@ func (p *pair) isFailedHandshake(ch session.Dialed) bool {
 	return !ok || p.isServerFault(rejected.Status)
 }
 
-// countResponse records the HTTP status of a backend's handshake response, also in the request statistics of an HTTP proxy
-// that shares the pool.
+// countResponse records the HTTP status of a backend's handshake response, also in the request statistics of an HTTP
+// proxy that shares the pool.
 func (p *pair) countResponse(status int) {
 	p.lease.Responded(status)
 	if !p.s.ownsPool() {
@@ -101,7 +103,8 @@ func (p *pair) countResponse(status int) {
 	}
 }
 
-// handshakeRetry is the delay before backends that have failed a client's handshake are tried again, if kz:handover is on.
+// handshakeRetry is the delay before backends that have failed a client's handshake are tried again, if kz:handover is
+// on.
 const handshakeRetry = time.Second
 
 // retriesOwnEndpoint reports whether to redial a sticky client's backend once after the backend dropped the handshake
@@ -114,8 +117,8 @@ func retriesOwnEndpoint(p *pair, err error) bool {
 	return p.lease.IsSticky() && p.handover == nil && p.sends == 1 && len(p.s.upstreams.Endpoints()) > 1
 }
 
-// onFailedHandshake retries a failed handshake by the rules of the HTTP proxy that shares the pool. If kz:handover is on,
-// the backends may be restarting, so retries go on until [Options].Wait has passed.
+// onFailedHandshake retries a failed handshake by the rules of the HTTP proxy that shares the pool. If kz:handover is
+// on, the backends may be restarting, so retries go on until [Options].Wait has passed.
 func (p *pair) onFailedHandshake(err error) {
 	if rejected, ok := errors.AsType[*wsproto.DisagreedError](err); ok {
 		p.countResponse(rejected.Status)

@@ -29,7 +29,8 @@ type IdleConnSnapshot struct {
 	Greeting []byte
 }
 
-// SnapshotLoopState returns a *[LoopSnapshot], the snapshot of the service's state on the loop of w, for a binary upgrade.
+// SnapshotLoopState returns a *[LoopSnapshot], the snapshot of the service's state on the loop of w, for a binary
+// upgrade.
 func (s *Service) SnapshotLoopState(w *session.Worker, pass session.Passage) any {
 	q, k := &s.pools[w.Index], new(LoopSnapshot)
 	for p := range q.orphans {

@@ -11,15 +11,15 @@ import (
 	"github.com/kzfast/kzfast/wsproto"
 )
 
-// This file moves proxied sessions to the new Service after a configuration reload. Normally the gateway calls Adopt for
-// each session. But a queued client may get a backend before the call, or still be in its handshake. Such a client moves
-// to the Service whose pool selected the backend.
+// This file moves proxied sessions to the new Service after a configuration reload. Normally the gateway calls Adopt
+// for each session. But a queued client may get a backend before the call, or still be in its handshake. Such a client
+// moves to the Service whose pool selected the backend.
 
 // IsWaiting reports whether the backend is being dialed. A reload moves the session only after the dial has finished.
 func (p *pair) IsWaiting() bool { return p.state == stateDialing || p.state == stateRedialing }
 
-// Adopt moves the session of the client ch to s after a configuration reload, with its backend connection. It returns the
-// session's receiver, or nil if old does not belong to a proxy service.
+// Adopt moves the session of the client ch to s after a configuration reload, with its backend connection. It returns
+// the session's receiver, or nil if old does not belong to a proxy service.
 func (s *Service) Adopt(ch session.Channel, old session.Receiver) session.Receiver {
 	p, ok := old.(*pair)
 	if !ok {
@@ -46,8 +46,8 @@ func (s *Service) Adopt(ch session.Channel, old session.Receiver) session.Receiv
 // queued.
 func serviceOf(l *upstream.Lease) *Service { return l.Owner().(*Service) }
 
-// moveTo makes s the service of this session, as after a reload. If s cannot serve the client, moveTo rejects the client
-// and reports false.
+// moveTo makes s the service of this session, as after a reload. If s cannot serve the client, moveTo rejects the
+// client and reports false.
 func (p *pair) moveTo(s *Service) bool {
 	if p.s == s {
 		return true
@@ -115,8 +115,8 @@ func (p *pair) updatePreamble(ch session.Channel) bool {
 	return true
 }
 
-// dialingTo returns the WebSocket options and dial parameters for the backend with that URI. d is nil if the backend is no
-// longer configured, or is no WebSocket server.
+// dialingTo returns the WebSocket options and dial parameters for the backend with that URI. d is nil if the backend is
+// no longer configured, or is no WebSocket server.
 func (p *pair) dialingTo(uri string) (d *session.Dialing, to session.DialInfo) {
 	i := slices.IndexFunc(p.s.o.Targets, func(t Target) bool { return t.URI == uri })
 	if i < 0 {

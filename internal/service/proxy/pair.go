@@ -13,8 +13,8 @@ import (
 	"github.com/kzfast/kzfast/wsproto"
 )
 
-// A pair is a proxied session: one client connection and its backend connection. It receives the events of both, which run
-// on the same event loop.
+// A pair is a proxied session: one client connection and its backend connection. It receives the events of both, which
+// run on the same event loop.
 type pair struct {
 	s             *Service
 	w             *session.Worker
@@ -162,8 +162,8 @@ func (p *pair) fromClient(f *wsproto.Frame) {
 	p.pauseClientIfCongested()
 }
 
-// CanForwardMasked reports whether frames read on from go straight to the backend, so that they need not be unmasked first.
-// It must agree with fromClient.
+// CanForwardMasked reports whether frames read on from go straight to the backend, so that they need not be unmasked
+// first. It must agree with fromClient.
 func (p *pair) CanForwardMasked(from session.Channel) bool {
 	return from == p.client && p.isConnected() && p.handover == nil
 }
@@ -179,8 +179,8 @@ func (p *pair) pauseClientIfCongested() {
 // after decompression. One message of the maximum size is allowed in addition, since a message may span many reads.
 const maxEarly = 1 << 20
 
-// bufferEarly buffers the client's frame f until the backend is connected. It pauses the client, so that at most one read
-// is buffered, unless [pair.readsEarly] reports true.
+// bufferEarly buffers the client's frame f until the backend is connected. It pauses the client, so that at most one
+// read is buffered, unless [pair.readsEarly] reports true.
 func (p *pair) bufferEarly(f *wsproto.Frame) {
 	if p.early == nil {
 		p.early = buffers.Get(0)
@@ -240,7 +240,8 @@ func (p *pair) Drained(ch session.Channel) {
 	}
 }
 
-// Closed handles the end of ch, the client or the backend connection. It closes the other side, or tries another backend.
+// Closed handles the end of ch, the client or the backend connection. It closes the other side, or tries another
+// backend.
 func (p *pair) Closed(ch session.Channel, code wsproto.Code, reason []byte) {
 	if ch != p.client {
 		p.backendClosed(code, reason)
@@ -291,13 +292,14 @@ func (p *pair) release() {
 	p.s.untrackOrphan(p)
 }
 
-// hasControlFrames reports whether the client uses standard WebSocket pings and close codes. KAAZING's client libraries do
-// not.
+// hasControlFrames reports whether the client uses standard WebSocket pings and close codes. KAAZING's client libraries
+// do not.
 func (p *pair) hasControlFrames() bool {
 	return p.client != nil && p.client.Kind().HasControlFrames() && !p.isKaazing
 }
 
-// PingPeer returns the side opposite from, to which pings and pongs are forwarded, or nil if they cannot be forwarded now.
+// PingPeer returns the side opposite from, to which pings and pongs are forwarded, or nil if they cannot be forwarded
+// now.
 func (p *pair) PingPeer(from session.Channel) session.Channel {
 	if !p.isConnected() || p.isCutOff() || !p.hasControlFrames() {
 		return nil
@@ -308,8 +310,8 @@ func (p *pair) PingPeer(from session.Channel) session.Channel {
 	return p.client
 }
 
-// Forwarded applies backpressure after a control frame or spliced bytes: it pauses from if the other side's send queue is
-// full.
+// Forwarded applies backpressure after a control frame or spliced bytes: it pauses from if the other side's send queue
+// is full.
 func (p *pair) Forwarded(from session.Channel) {
 	p.sawData = p.sawData || from.Kind() == session.KindBytes
 	switch {
@@ -339,8 +341,8 @@ func (p *pair) codeForBackend(code wsproto.Code) wsproto.Code {
 	return p.closeCode(code)
 }
 
-// Destination returns the opposite TCP stream, to which the input of from may be spliced in the kernel. It returns nil if
-// there is none, or if the bytes must be recorded for replay to another backend.
+// Destination returns the opposite TCP stream, to which the input of from may be spliced in the kernel. It returns nil
+// if there is none, or if the bytes must be recorded for replay to another backend.
 func (p *pair) Destination(from *session.Stream) *session.Stream {
 	client, backend := streamOf(p.client), streamOf(p.backend)
 	switch {

@@ -11,8 +11,8 @@ import (
 	"github.com/kzfast/kzfast/wsproto"
 )
 
-// A pool holds one event loop's backend connections that have no client: pre-opened ones, and those that still deliver the
-// data of a client that has disconnected.
+// A pool holds one event loop's backend connections that have no client: pre-opened ones, and those that still deliver
+// the data of a client that has disconnected.
 type pool struct {
 	ready   []*idleConn
 	dialing int
@@ -36,8 +36,8 @@ func (s *Service) postToPools(job func(*session.Worker)) {
 	}
 }
 
-// take gives the session p a pre-opened backend connection, or dials if none is idle, and then refills the pool. Only raw
-// streams are pre-opened, because a WebSocket handshake needs the client's subprotocol.
+// take gives the session p a pre-opened backend connection, or dials if none is idle, and then refills the pool. Only
+// raw streams are pre-opened, because a WebSocket handshake needs the client's subprotocol.
 func (s *Service) take(p *pair) {
 	w := p.client.Worker()
 	q := &s.pools[w.Index]
@@ -102,8 +102,8 @@ func (s *Service) takeIdleConns(loop int) []*idleConn {
 	return list
 }
 
-// addIdleConn adds a pre-opened connection to the pool of its loop. It closes the connection instead if s pre-opens none,
-// or if the endpoint is drained or no longer configured.
+// addIdleConn adds a pre-opened connection to the pool of its loop. It closes the connection instead if s pre-opens
+// none, or if the endpoint is drained or no longer configured.
 func (s *Service) addIdleConn(r *idleConn) {
 	q := &s.pools[r.w.Index]
 	r.s = s
@@ -231,5 +231,6 @@ func (s *Service) closeDrained(w *session.Worker) {
 // Lease returns the session's reservation in the backend pool, which identifies the backend that it uses.
 func (p *pair) Lease() *upstream.Lease { return &p.lease }
 
-// OutlastsBackend reports whether the client stays connected and gets another backend if its backend connection is lost.
+// OutlastsBackend reports whether the client stays connected and gets another backend if its backend connection is
+// lost.
 func (p *pair) OutlastsBackend() bool { return p.handover != nil && p.s.o.Handover == mode.OnAnyEnd }

@@ -75,8 +75,8 @@ type Options struct {
 	BackendCompression bool
 	// Upstream says how a client's backend is chosen.
 	Upstream upstream.Options
-	// HTTPProxy, if set, is the http.proxy whose backend pool the service shares. The pool's backends must be the Targets.
-	// That proxy's limits and header rules apply too, unless Separate is set.
+	// HTTPProxy, if set, is the http.proxy whose backend pool the service shares. The pool's backends must be the
+	// Targets. That proxy's limits and header rules apply too, unless Separate is set.
 	HTTPProxy HTTPProxy
 	Separate  bool
 }

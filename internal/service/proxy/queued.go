@@ -8,7 +8,8 @@ import (
 	"github.com/kzfast/kzfast/wsproto"
 )
 
-// A TCP client that waits in the queue is read from, so that the queue learns when it gives up; see [upstream.Admission.ClientClosed].
+// A TCP client that waits in the queue is read from, so that the queue learns when it gives up; see
+// [upstream.Admission.ClientClosed].
 
 const (
 	// maxQueuedInput is how many bytes of a queued client are buffered before reading stops.
@@ -32,7 +33,8 @@ func (p *pair) readsEarly() bool {
 	return p.isQueuedStream() && len(p.early.B) <= maxQueuedInput && len(p.s.pools[p.w.Index].orphans) < maxOrphans
 }
 
-// beginWait marks the client as queued for a backend. It resumes reading from a paused TCP client, to notice a disconnect.
+// beginWait marks the client as queued for a backend. It resumes reading from a paused TCP client, to notice a
+// disconnect.
 func (p *pair) beginWait() {
 	p.state, p.hasWaited = stateQueued, true
 	if p.clientPaused && p.early != nil && p.isQueuedStream() && p.readsEarly() {

@@ -59,7 +59,8 @@ func (b *replayBuffer) reset() {
 	*b = replayBuffer{listed: b.listed}
 }
 
-// recordForReplay saves the client's frame f for resending to another backend, and schedules the expiry of old messages.
+// recordForReplay saves the client's frame f for resending to another backend, and schedules the expiry of old
+// messages.
 func (p *pair) recordForReplay(f *wsproto.Frame) {
 	p.handover.add(f, p.s.o.ReplayBytes)
 	if !p.handover.listed {
@@ -77,7 +78,8 @@ func (p *pair) listForSweep() {
 	}
 }
 
-// sweep drops expired messages from the replay buffers on the loop of w, and reschedules itself while any messages remain.
+// sweep drops expired messages from the replay buffers on the loop of w, and reschedules itself while any messages
+// remain.
 func (s *State) sweep(w *session.Worker) {
 	q := &s.pools[w.Index]
 	q.replaying = slices.DeleteFunc(q.replaying, func(p *pair) bool {

@@ -18,8 +18,8 @@ import (
 
 func init() { columns.Register("proxy", new(PairSnapshot)) }
 
-// A PairSnapshot saves a proxied session, one client and its backend connection, for a binary upgrade. If the backend is not
-// connected yet, the new process dials again.
+// A PairSnapshot saves a proxied session, one client and its backend connection, for a binary upgrade. If the backend
+// is not connected yet, the new process dials again.
 type PairSnapshot struct {
 	Far      any    // Far is the snapshot of the backend connection, or nil if there is none.
 	BackEnd  string // BackEnd is the URI of the backend.
@@ -65,8 +65,8 @@ type LeaverSnapshot struct {
 	Reason          string
 }
 
-// Snapshot returns a *[PairSnapshot] snapshot for a binary upgrade. It reports false if the backend connection cannot be passed to
-// the new process.
+// Snapshot returns a *[PairSnapshot] snapshot for a binary upgrade. It reports false if the backend connection cannot
+// be passed to the new process.
 func (p *pair) Snapshot(pass session.Passage) (any, bool) {
 	k, ok := p.snapshot(pass)
 	return &k, ok

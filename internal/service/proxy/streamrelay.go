@@ -48,8 +48,8 @@ func (s *byteStream) MarkChainedToTCP() { s.isBackendGateway, s.isBackendRelay =
 // IsChainedToTCP reports whether the backend is another gateway, which forwards the stream to a TCP server.
 func (s *byteStream) IsChainedToTCP() bool { return s.isBackendRelay }
 
-// isInnerEnd reports whether this gateway is the exit of a TCP-over-WebSocket tunnel: its client is another gateway, and
-// its backend speaks TCP. s may be nil.
+// isInnerEnd reports whether this gateway is the exit of a TCP-over-WebSocket tunnel: its client is another gateway,
+// and its backend speaks TCP. s may be nil.
 func (s *byteStream) isInnerEnd() bool {
 	if s == nil || s.p.client == nil || isBytes(s.p.client) {
 		return false
@@ -57,8 +57,8 @@ func (s *byteStream) isInnerEnd() bool {
 	return !slices.ContainsFunc(s.p.s.o.Targets, func(t Target) bool { return t.WebSocket != nil })
 }
 
-// isOuterEnd reports whether this gateway is the entrance of a TCP-over-WebSocket tunnel: its client speaks TCP, and its
-// backend is another gateway. s may be nil.
+// isOuterEnd reports whether this gateway is the entrance of a TCP-over-WebSocket tunnel: its client speaks TCP, and
+// its backend is another gateway. s may be nil.
 func (s *byteStream) isOuterEnd() bool {
 	return s != nil && isBytes(s.p.client) && s.isBackendRelay
 }
@@ -72,8 +72,8 @@ func (s *byteStream) isGateway(side session.Channel) bool {
 	return side == s.p.client || s.isBackendGateway
 }
 
-// resetWebSocket signals a failure by disconnecting the WebSocket side without a Close frame. A tunnel to another gateway
-// gets a TCP reset if a Close frame was already sent.
+// resetWebSocket signals a failure by disconnecting the WebSocket side without a Close frame. A tunnel to another
+// gateway gets a TCP reset if a Close frame was already sent.
 func (s *byteStream) resetWebSocket(side session.Channel) {
 	if side.IsClosing() && s.isBackendRelay {
 		side.Connection().CloseWithReset()

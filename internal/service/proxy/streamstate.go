@@ -11,8 +11,8 @@ const (
 	streamBusy streamState = iota
 	// A one-way stream is reset, because its reader might take a FIN for the end of the data.
 	streamOneWay
-	// Any other stream is idle, or carries requests and replies, and gets a FIN. Such protocols frame their messages, so
-	// a FIN does not make a cut message look complete.
+	// Any other stream is idle, or carries requests and replies, and gets a FIN. Such protocols frame their messages,
+	// so a FIN does not make a cut message look complete.
 	streamAtRest
 )
 

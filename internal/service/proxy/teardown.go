@@ -20,8 +20,8 @@ type teardown struct {
 	p        *pair
 	up, down direction   // up leads from the client to the backend, and down leads back.
 	stream   *byteStream // stream is nil unless the client speaks TCP.
-	// isAbandoned is set if the client disconnected before its close was acknowledged, and so cannot assume that its messages
-	// arrived.
+	// isAbandoned is set if the client disconnected before its close was acknowledged, and so cannot assume that its
+	// messages arrived.
 	isAbandoned bool
 }
 
@@ -48,7 +48,8 @@ func (p *pair) teardown() *teardown {
 	return p.end
 }
 
-// hasClientClosed reports whether the client has sent a Close frame or FIN, and is still connected to receive the answer.
+// hasClientClosed reports whether the client has sent a Close frame or FIN, and is still connected to receive the
+// answer.
 func (p *pair) hasClientClosed() bool {
 	return p.end != nil && p.end.up.state == ending && p.client != nil
 }
@@ -105,8 +106,8 @@ func (p *pair) AnswerCloseFor(slow session.Channel) {
 		} else {
 			t.confirmClient()
 		}
-		// A backend that ignores our FIN may still be processing messages, or may never close. So its connection stays open, but
-		// no longer counts against the connection limit.
+		// A backend that ignores our FIN may still be processing messages, or may never close. So its connection stays
+		// open, but no longer counts against the connection limit.
 		if backend := streamOf(slow); backend != nil && backend.IsLingering() {
 			p.lease.Idle()
 		}
@@ -120,8 +121,8 @@ func (p *pair) AnswerCloseFor(slow session.Channel) {
 	}
 }
 
-// DiscardBuffered stops forwarding the client's messages, discards those buffered for a backend, and cancels any dial or wait for
-// one.
+// DiscardBuffered stops forwarding the client's messages, discards those buffered for a backend, and cancels any dial
+// or wait for one.
 func (p *pair) DiscardBuffered() {
 	if t := p.teardown(); t.up.state != delivered {
 		t.up.state = failed
@@ -171,8 +172,8 @@ func (t *teardown) forwardClientClose(code wsproto.Code, reason []byte) bool {
 	return true
 }
 
-// needsBackendForClose reports whether the client's close has to reach a backend. A TCP client that has only sent a FIN may
-// still expect a reply, so its dial goes on.
+// needsBackendForClose reports whether the client's close has to reach a backend. A TCP client that has only sent a FIN
+// may still expect a reply, so its dial goes on.
 func (t *teardown) needsBackendForClose() bool {
 	isDialingStream := t.stream != nil && t.p.backend != nil
 	return t.p.isConnected() || t.p.early != nil || isDialingStream
@@ -210,8 +211,8 @@ func (t *teardown) closeBackend() {
 	}
 }
 
-// forwardBackendClose passes the backend's Close frame or FIN on to the client. It reports false if the backend is to be
-// answered at once, without waiting for the client.
+// forwardBackendClose passes the backend's Close frame or FIN on to the client. It reports false if the backend is to
+// be answered at once, without waiting for the client.
 func (t *teardown) forwardBackendClose(code wsproto.Code, reason []byte) bool {
 	p := t.p
 	if !p.backend.Kind().HasControlFrames() {

@@ -9,15 +9,15 @@ import (
 	"github.com/kzfast/kzfast/internal/session"
 )
 
-// A server whose protocol has a final request, as PostgreSQL's and MQTT do, closes its socket as soon as it has read that
-// request. With TLS, the client's close_notify is still unread then, so the server's host resets the connection:
+// A server whose protocol has a final request, as PostgreSQL's and MQTT do, closes its socket as soon as it has read
+// that request. With TLS, the client's close_notify is still unread then, so the server's host resets the connection:
 //
 //	client ──▶ final request, close_notify, FIN
 //	server ──▶ close_notify, reset
 //
 // When TLS passes through, the gateway forwards that reset like any other, but reports neither a failure nor a loss.
-// That takes evidence that the client is ending: its FIN or, since the reset can overtake that, its unpadded close_notify.
-// Otherwise the backend has crashed while the client waits for a reply.
+// That takes evidence that the client is ending: its FIN or, since the reset can overtake that, its unpadded
+// close_notify. Otherwise the backend has crashed while the client waits for a reply.
 
 const (
 	// maxShutdownBytes is the most that a client's final request and close_notify may total for a reset to count as a
@@ -90,8 +90,8 @@ func (t *tlsShutdown) explainsReset(now uint32) bool {
 // prove that it has read them.
 func (t *tlsShutdown) mayHaveUnreadUpload() bool { return t.before.isUpload || t.after.isUpload }
 
-// isTLSShutdown reports whether cause, which has ended the backend connection, is the reset after a TLS shutdown. An inner
-// gateway passes that reset on as a lost connection. s may be nil.
+// isTLSShutdown reports whether cause, which has ended the backend connection, is the reset after a TLS shutdown. An
+// inner gateway passes that reset on as a lost connection. s may be nil.
 func (s *byteStream) isTLSShutdown(cause error) bool {
 	if s == nil || cause == nil || errors.Is(cause, io.EOF) && !s.isBackendGateway {
 		return false

@@ -12,22 +12,24 @@ const (
 	// A stream carries a transfer if transferBytes pass within transferWindow.
 	transferBytes  = 64 << 10
 	transferWindow = time.Second
-	// transferPause is the longest pause within a transfer. It covers senders that write once a second, and a retransmission.
+	// transferPause is the longest pause within a transfer. It covers senders that write once a second, and a
+	// retransmission.
 	transferPause = 2 * time.Second
 	// replyTime is how long a drain waits for the reply to an upload, or to a client's close.
 	replyTime = 5 * time.Second
-	// oneWayTime is how long one end must keep sending, without an answer, for the stream to count as one-way. A request or
-	// a reply in several packets takes less.
+	// oneWayTime is how long one end must keep sending, without an answer, for the stream to count as one-way. A
+	// request or a reply in several packets takes less.
 	oneWayTime = 500 * time.Millisecond
-	// requestEndTime is how soon a close must follow a request to be its end. It allows for one tick of the loop's clock.
+	// requestEndTime is how soon a close must follow a request to be its end. It allows for one tick of the loop's
+	// clock.
 	requestEndTime = 200 * time.Millisecond
 	// idleTime is how long a one-way stream must be silent to count as idle. After an upload, the period starts only
 	// once replyTime has passed.
 	idleTime = 5 * time.Second
 )
 
-// A trafficMeter measures the recent traffic of a byte stream. Times are in the ticks of the worker. The zero value stands
-// for a stream that has carried nothing.
+// A trafficMeter measures the recent traffic of a byte stream. Times are in the ticks of the worker. The zero value
+// stands for a stream that has carried nothing.
 type trafficMeter struct {
 	turn        turn
 	transfer    moment // transfer is when the stream last qualified as a bulk transfer.

@@ -19,15 +19,15 @@ const (
 	// responseIdleTimeout is how long a backend may stay silent after the client has half-closed. It also bounds each
 	// write of the request body to a backend that has half-closed.
 	responseIdleTimeout = 90 * time.Second
-	// uploadPause is how long a request body may stall after the backend has sent its FIN. The client may be waiting for the
-	// end of the response.
+	// uploadPause is how long a request body may stall after the backend has sent its FIN. The client may be waiting
+	// for the end of the response.
 	uploadPause = time.Second
 	// uploadPollInterval is how often a request body is checked for progress after the backend's FIN.
 	uploadPollInterval = uploadPause / 4
 )
 
-// An upload wraps a client's request body, and tracks when it was last read and whether reading failed. It is safe for any
-// goroutine.
+// An upload wraps a client's request body, and tracks when it was last read and whether reading failed. It is safe for
+// any goroutine.
 type upload struct {
 	io.ReadCloser
 	last    atomic.Pointer[time.Time] // last is when a Read last began or returned.
@@ -60,8 +60,8 @@ func (u *upload) Read(p []byte) (int, error) {
 
 func (u *upload) idle() time.Duration { return runclock.Since(*u.last.Load()) }
 
-// cancelIfGone calls cancel if the client's FIN comes more than promptTime after the last read of the request body. Such a
-// client has probably disconnected, not half-closed.
+// cancelIfGone calls cancel if the client's FIN comes more than promptTime after the last read of the request body.
+// Such a client has probably disconnected, not half-closed.
 func (u *upload) cancelIfGone(ctx context.Context, cancel func(), halfClosed <-chan struct{}) {
 	select {
 	case <-halfClosed:
@@ -131,8 +131,8 @@ func (d *download) cancelIfIdle(ctx context.Context, cancel func(), halfClosed <
 	cancel()
 }
 
-// A tcpExchange sends an HTTP request body to a TCP backend, and returns the backend's output as the response body. Either
-// side may half-close while the other keeps sending.
+// A tcpExchange sends an HTTP request body to a TCP backend, and returns the backend's output as the response body.
+// Either side may half-close while the other keeps sending.
 type tcpExchange struct {
 	backend    net.Conn
 	halfClosed atomic.Bool // The client has half-closed its connection.

@@ -100,8 +100,8 @@ type KeptBucket struct {
 	Refill  time.Duration // the time until the bucket is full
 }
 
-// Snapshot returns a snapshot of the handshake buckets. Connection counts need none, because a new process recounts them
-// from its connections.
+// Snapshot returns a snapshot of the handshake buckets. Connection counts need none, because a new process recounts
+// them from its connections.
 func (t *Tables) Snapshot(now time.Time) (list []KeptBucket) {
 	at := now.Sub(epoch)
 	for i := range t.handshakes {

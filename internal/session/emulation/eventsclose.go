@@ -97,7 +97,8 @@ func (s *EventStream) EOF() {
 	s.onResponseLost(hasFailed)
 }
 
-// Closed implements [session.Handler]. Over HTTP/2 a client leaves by resetting its stream, so not every error is a failure.
+// Closed implements [session.Handler]. Over HTTP/2 a client leaves by resetting its stream, so not every error is a
+// failure.
 func (s *EventStream) Closed(err error) {
 	s.lose()
 	_, isSocketError := errors.AsType[syscall.Errno](err)

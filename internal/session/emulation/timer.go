@@ -73,8 +73,8 @@ func (s *WebSocket) SendHeartbeatEarlier(pause time.Duration) {
 // isHeld reports whether the client's next frame may be waiting in an upload that is paused or throttled.
 func (s *WebSocket) isHeld() bool { return s.is(modePaused) || s.up != nil && s.up.throttled }
 
-// sendHeartbeat sends a ping or a heartbeat if one is due. It closes the session if the client has not responded to the previous
-// ping.
+// sendHeartbeat sends a ping or a heartbeat if one is due. It closes the session if the client has not responded to the
+// previous ping.
 func (s *WebSocket) sendHeartbeat() {
 	half := s.Route().Options.Inactivity / 2
 	switch {

@@ -8,14 +8,15 @@ import (
 	"github.com/kzfast/kzfast/internal/session"
 )
 
-// A Proxy is a request handler that forwards bodies unchanged, so that they can be spliced or sent to another recipient.
+// A Proxy is a request handler that forwards bodies unchanged, so that they can be spliced or sent to another
+// recipient.
 type Proxy interface {
 	RequestHandler
 	// SpliceBody splices up to n bytes of the request body from the socket fd to the backend. If it moves any, Body is
 	// then called without those bytes.
 	SpliceBody(fd, n int) (moved int)
-	// Divert sends the response body, without any framing, to the given recipient instead of the original one. It is called
-	// during [RequestContext].Respond.
+	// Divert sends the response body, without any framing, to the given recipient instead of the original one. It is
+	// called during [RequestContext].Respond.
 	Divert(to RequestContext)
 }
 

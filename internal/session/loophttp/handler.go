@@ -15,8 +15,8 @@ type Handler interface {
 	Serve(rc RequestContext) RequestHandler
 }
 
-// A RequestHandler is the handler of one HTTP request in progress. It receives the client's events, such as body data or a
-// disconnect.
+// A RequestHandler is the handler of one HTTP request in progress. It receives the client's events, such as body data
+// or a disconnect.
 type RequestHandler interface {
 	// Body delivers the next bytes of the request body, in the client's transfer encoding. p is valid only during the
 	// call. whole marks the end of the body, and p may then be empty.
@@ -42,12 +42,12 @@ type RequestHandler interface {
 	Outcomes() *outcomes.Recorder
 }
 
-// A Requester provides an HTTP request and receives its response. It is either a client's [RequestContext] or a subrequest of
-// the gateway. Its methods must be called on the loop.
+// A Requester provides an HTTP request and receives its response. It is either a client's [RequestContext] or a
+// subrequest of the gateway. Its methods must be called on the loop.
 //
 // A handler calls Respond once, then Write, and End after the last byte. It must not use the requester after End, Cut,
-// [RequestHandler.Disconnected] or a successful Retry. A handler may end the request from within a callback, even [Handler.Serve]; the
-// end takes effect when the callback returns.
+// [RequestHandler.Disconnected] or a successful Retry. A handler may end the request from within a callback, even
+// [Handler.Serve]; the end takes effect when the callback returns.
 type Requester interface {
 	// Request returns the client's request, which is valid until [Handler.Serve] returns.
 	Request() *session.Request
@@ -59,8 +59,8 @@ type Requester interface {
 	LocalAddr() netip.AddrPort
 
 	// Respond forwards the status line and header of a backend's response. unframed means that the body has neither a
-	// length nor chunks, and ends with the connection. fields must not include connection headers, and Respond may modify
-	// them.
+	// length nor chunks, and ends with the connection. fields must not include connection headers, and Respond may
+	// modify them.
 	Respond(status int, reason []byte, fields []http1.Field, unframed bool)
 	// Write sends bytes of the response body, which must be in the transfer encoding that the header has announced.
 	Write(p []byte)
@@ -129,8 +129,8 @@ type RequestContext interface {
 	// IsWaitingForCompressor reports whether writing is held up by response compression, which yields to the loop's
 	// other connections, rather than by a slow client.
 	IsWaitingForCompressor() bool
-	// Room returns how many bytes should be written now at most: 0 under backpressure, and few if the response is rate-limited
-	// or the HTTP/2 connection is congested.
+	// Room returns how many bytes should be written now at most: 0 under backpressure, and few if the response is
+	// rate-limited or the HTTP/2 connection is congested.
 	Room() int
 	// Pause stops the delivery of the request body, and Resume continues it.
 	Pause()
@@ -143,7 +143,8 @@ type RequestContext interface {
 // A Companion is a resource that belongs to one client connection, and is closed with it.
 type Companion interface{ Close() }
 
-// NopRequestHandler is an HTTP request handler that ignores all events. Other handlers embed it for its default methods.
+// NopRequestHandler is an HTTP request handler that ignores all events. Other handlers embed it for its default
+// methods.
 type NopRequestHandler struct{}
 
 // Body discards bytes of the request body.

@@ -2,8 +2,8 @@ package loophttp
 
 import "github.com/kzfast/kzfast/internal/session"
 
-// A HandlerSnapshot is the snapshot of an HTTP request's handler for a binary upgrade; see [Snapshotter]. A request without one is
-// served again from its beginning, if its method allows that.
+// A HandlerSnapshot is the snapshot of an HTTP request's handler for a binary upgrade; see [Snapshotter]. A request
+// without one is served again from its beginning, if its method allows that.
 type HandlerSnapshot interface {
 	// Continue restores the request handler after a binary upgrade, or returns nil if it cannot. handler serves the
 	// request's accept URI in the new process, and is nil if the URI was removed. Writing or ending the response must

@@ -17,8 +17,8 @@ const (
 	maxSlack = 10 << 10
 )
 
-// A History is a [Buffer] for messages that are rarely read again. It keeps them in small blocks, so that its memory stays
-// close to their size and dropping copies nothing. Reading copies instead. The zero value is empty.
+// A History is a [Buffer] for messages that are rarely read again. It keeps them in small blocks, so that its memory
+// stays close to their size and dropping copies nothing. Reading copies instead. The zero value is empty.
 type History struct {
 	newest      *block // blocks form a ring, so newest.next is the oldest; nil if nothing is held
 	first, next uint64 // the complete messages in [first, next) are held

@@ -28,8 +28,8 @@ type ClientRequest interface {
 // check which request calls it, because a replaced request is aborted and makes no more callbacks.
 type streamLink Stream
 
-// Body implements [loophttp.RequestHandler]. It discards the body of a resume request, which may repeat that of the first
-// request.
+// Body implements [loophttp.RequestHandler]. It discards the body of a resume request, which may repeat that of the
+// first request.
 func (l *streamLink) Body([]byte, bool)            {}
 func (l *streamLink) Abandoned(session.Session)    {}
 func (l *streamLink) HalfClosed()                  {}

@@ -85,12 +85,12 @@ func (s *Conn) ForwardedCode() wsproto.Code {
 // IsUnconfirmed reports whether the peer was sent messages, and has yet to confirm them by answering our Close frame.
 func (s *Conn) IsUnconfirmed() bool { return s.State == session.StateClosing && !s.Out.IsEmpty() }
 
-// HasReceivedAll reports whether the peer answered our Close frame with only a FIN, but can be assumed to have read every
-// message. It is false if messages may have been unread, since the FIN could then mean a crash.
+// HasReceivedAll reports whether the peer answered our Close frame with only a FIN, but can be assumed to have read
+// every message. It is false if messages may have been unread, since the FIN could then mean a crash.
 func (s *Conn) HasReceivedAll() bool { return s.hasBegunClosing() && s.extra.closing.hasAll }
 
-// CloseWrite sends a Close frame after the frame in progress, and keeps delivering the peer's messages. It reports false
-// if we have already begun to close.
+// CloseWrite sends a Close frame after the frame in progress, and keeps delivering the peer's messages. It reports
+// false if we have already begun to close.
 func (s *Conn) CloseWrite(code wsproto.Code, reason string) bool {
 	if s.State != session.StateOpen || s.closing().Own.Code != 0 {
 		return false
@@ -251,8 +251,8 @@ func (s *Conn) checkClosing() {
 	if c.Own.Code == 0 {
 		return
 	}
-	// A half-closed TCP stream may run through a second gateway, which may not have read up to our Close frame yet. That
-	// gateway has timeouts of its own, so keep waiting.
+	// A half-closed TCP stream may run through a second gateway, which may not have read up to our Close frame yet.
+	// That gateway has timeouts of its own, so keep waiting.
 	if stream := session.ByteStreamOf(s); stream != nil && stream.IsChainedToTCP() && !c.Discards {
 		c.clock.NoteGatewayProgress()
 	}
@@ -362,8 +362,8 @@ func HasClosedBetweenMessages(backend session.Channel) bool {
 	return s != nil && s.isBackend() && s.extra.dialed.hasBareEOF
 }
 
-// mayHaveBacklog reports whether the peer could need longer than the close timeout to process the messages sent before our
-// Close frame. A client's reading speed is unknown, so all messages ever sent to a client count as unread.
+// mayHaveBacklog reports whether the peer could need longer than the close timeout to process the messages sent before
+// our Close frame. A client's reading speed is unknown, so all messages ever sent to a client count as unread.
 func (s *Conn) mayHaveBacklog() bool {
 	left := session.ClientSide.EstimateProcessingTime(s.Out.Volume())
 	if s.isBackend() {

@@ -112,8 +112,8 @@ func (c *compression) inflate(deflated []byte, pause wsproto.Pause) (*buffers.Bu
 	return out, err
 }
 
-// isKnownValid reports whether a compressed message is certain to pass the size and UTF-8 checks, without decompressing it
-// into memory.
+// isKnownValid reports whether a compressed message is certain to pass the size and UTF-8 checks, without decompressing
+// it into memory.
 func (c *compression) isKnownValid(op wsproto.Opcode, deflated []byte, pause wsproto.Pause) bool {
 	ascii, ok := wsproto.MeasurePaced(deflated, c.limits.MaxMessage, pause)
 	passesUTF8Check := ascii || op != wsproto.OpText || c.limits.NoUTF8

@@ -111,8 +111,8 @@ func (s *Conn) Detach(wsproto.Code) bool { return false }
 // Link returns the WebSocket that carries the session, which is s itself.
 func (s *Conn) Link() session.Channel { return s }
 
-// Drain sends a Close frame with code for a graceful shutdown, and keeps delivering the peer's messages. It reports false
-// if either side has already begun to close.
+// Drain sends a Close frame with code for a graceful shutdown, and keeps delivering the peer's messages. It reports
+// false if either side has already begun to close.
 func (s *Conn) Drain(code wsproto.Code) bool {
 	if s.AwaitsAnswer() {
 		return false
@@ -147,8 +147,8 @@ func (s *Conn) ensureExtra() *extra {
 	return s.extra
 }
 
-// maxHeld is the size in bytes of the largest incoming frame that is buffered until complete. Larger frames are delivered
-// in chunks as they arrive.
+// maxHeld is the size in bytes of the largest incoming frame that is buffered until complete. Larger frames are
+// delivered in chunks as they arrive.
 const maxHeld = 64 << 10
 
 const maxControl = 125 // This is the largest payload of a control frame (RFC 6455 §5.5).

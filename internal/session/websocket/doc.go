@@ -14,7 +14,7 @@
 //	  └─────────────────────▶ awaits answer                       ended
 //	    the peer's Close, if a forwarder takes it
 //
-// Without a forwarder, the peer's Close frame is echoed at once. A [session.CloseClock] starts in the state "due". After
-// CloseWrite the peer's messages are still delivered, and after Close they are discarded. A lost connection, a protocol
-// error by the peer or the close timeout ends the session from any state.
+// Without a forwarder, the peer's Close frame is echoed at once. A [session.CloseClock] starts in the state "due".
+// After CloseWrite the peer's messages are still delivered, and after Close they are discarded. A lost connection, a
+// protocol error by the peer or the close timeout ends the session from any state.
 package websocket

@@ -27,9 +27,9 @@ type inflation struct {
 	err     error
 }
 
-// An inflationQueue holds the long messages that await decompression on one event loop. They are processed one at a time,
-// to bound memory. Package flate cannot return in the middle of its input, so it runs in a coroutine, which ends when the
-// WebSockets that used it have closed.
+// An inflationQueue holds the long messages that await decompression on one event loop. They are processed one at a
+// time, to bound memory. Package flate cannot return in the middle of its input, so it runs in a coroutine, which ends
+// when the WebSockets that used it have closed.
 type inflationQueue struct {
 	waiting  []*inflation
 	turn     func() // turn caches the method value loopState.continueInflation, to save allocations.
@@ -110,8 +110,8 @@ func (q *inflationQueue) step() bool {
 	return isPaused
 }
 
-// decodeAll is the coroutine that decompresses the queued messages. It yields true in the middle of a message, and false
-// at the end of each.
+// decodeAll is the coroutine that decompresses the queued messages. It yields true in the middle of a message, and
+// false at the end of each.
 func (q *inflationQueue) decodeAll(yield func(isPaused bool) bool) {
 	pause := func() bool { return yield(true) }
 	for ok := true; ok; ok = yield(false) {
@@ -127,8 +127,8 @@ func (q *inflationQueue) halt() {
 	}
 }
 
-// cancel abandons a decompression job and frees its buffers. It also stops the decompressing coroutine, unless a different
-// job is first in the queue.
+// cancel abandons a decompression job and frees its buffers. It also stops the decompressing coroutine, unless a
+// different job is first in the queue.
 func (q *inflationQueue) cancel(job *inflation) {
 	if len(q.waiting) == 0 || q.waiting[0] == job {
 		q.halt()

@@ -22,9 +22,9 @@ type LinkReceiver interface {
 	Failed(link session.Channel, err error)
 	// ReportFault may send a last message to a client that violated the protocol, before the Close frame with code.
 	ReportFault(code wsproto.Code)
-	// SilenceLimits returns the idle time after which the client is pinged (0 for never), and the idle time after which it
-	// counts as gone. ws.inactivity.timeout takes precedence. After a binary upgrade it is called before the receiver has
-	// been given the link.
+	// SilenceLimits returns the idle time after which the client is pinged (0 for never), and the idle time after which
+	// it counts as gone. ws.inactivity.timeout takes precedence. After a binary upgrade it is called before the
+	// receiver has been given the link.
 	SilenceLimits(link *Conn) (ping, limit time.Duration)
 	// ClientGone is called when the client has been silent for the limit that SilenceLimits returned.
 	ClientGone()
@@ -123,8 +123,8 @@ func (s *Conn) finishLink(code wsproto.Code, reason []byte, cause error) {
 	}
 }
 
-// RestoreResumableConn restores the client connection of a resumable session after a binary upgrade, with recv as its receiver. It
-// returns nil if the connection was not inherited.
+// RestoreResumableConn restores the client connection of a resumable session after a binary upgrade, with recv as its
+// receiver. It returns nil if the connection was not inherited.
 func (k *WebSocketSnapshot) RestoreResumableConn(w *session.Worker, r *session.Route, recv LinkReceiver, p session.Passage) (s *Conn) {
 	p.Continue(k.Transport, func(t session.Transport) session.Handler {
 		s = &Conn{Entry: w.LinkEntry(r), t: t, recv: recv}

@@ -60,7 +60,8 @@ func AppendSignOfLife(w *session.Worker, dst []byte, to session.Side) []byte {
 	return wsproto.AppendMaskedFrame(dst, wsproto.OpPong, []byte(signOfLife), w.Mask())
 }
 
-// signOfFailure is the payload of a Pong that tells the next gateway that the following Close frame stands for a failure.
+// signOfFailure is the payload of a Pong that tells the next gateway that the following Close frame stands for a
+// failure.
 const signOfFailure = ownPingPrefix + " failure"
 
 // ReportFailure sends a Pong that tells a client, if it is a gateway, that the next Close frame stands for a failure.
@@ -151,8 +152,8 @@ func (s *Conn) limitPongWait() {
 	}
 }
 
-// answerForLateClient answers a backend's Ping on behalf of a slow resumable client. The Ping stays on record, because the
-// client's own Pong may still arrive.
+// answerForLateClient answers a backend's Ping on behalf of a slow resumable client. The Ping stays on record, because
+// the client's own Pong may still arrive.
 func (s *Conn) answerForLateClient() {
 	p := s.loop().pendingPings[s]
 	if p.stop != nil {
@@ -252,7 +253,8 @@ func (s *Conn) answerPendingPing() {
 	}
 }
 
-// AnswerPendingPings answers all forwarded pings before an upgrade, because the next process may not forward their pongs.
+// AnswerPendingPings answers all forwarded pings before an upgrade, because the next process may not forward their
+// pongs.
 func AnswerPendingPings(w *session.Worker) {
 	for s := range stateOf(w).pendingPings {
 		s.answerPendingPing()

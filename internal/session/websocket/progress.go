@@ -55,8 +55,8 @@ func SizeToAnnounce(length int64, isFinal bool) int64 {
 	return length
 }
 
-// AppendNextMessageSize appends a space and next, the size of the next message in bytes, to the progress report dst. It appends
-// nothing if next is 0.
+// AppendNextMessageSize appends a space and next, the size of the next message in bytes, to the progress report dst. It
+// appends nothing if next is 0.
 func AppendNextMessageSize(dst []byte, next int64) []byte {
 	if next == 0 {
 		return dst
@@ -140,8 +140,8 @@ func (s *Conn) announce(size int64) {
 	}
 }
 
-// announceBurst sends the encoded frames of m up to the last long message, and precedes each long message with a report of
-// its size. It returns the frames that are still to be sent.
+// announceBurst sends the encoded frames of m up to the last long message, and precedes each long message with a report
+// of its size. It returns the frames that are still to be sent.
 func (s *Conn) announceBurst(m *session.Shared, frames []byte) []byte {
 	var cursor wsproto.Cursor
 	sent := 0

@@ -228,13 +228,14 @@ func (s *Conn) SendFrames(p []byte) {
 	}
 }
 
-// maySignal reports whether a message of the gateway's own can be sent: s is open, and between two messages of its service.
+// maySignal reports whether a message of the gateway's own can be sent: s is open, and between two messages of its
+// service.
 func maySignal(s *Conn) bool {
 	return s.State == session.StateOpen && !s.out.inMessage && !isDeflatingFrame(s)
 }
 
-// SendSignal sends the client a text message of the gateway's own, such as a request to reconnect. It reports false if s
-// is closing, or in the middle of sending a message.
+// SendSignal sends the client a text message of the gateway's own, such as a request to reconnect. It reports false if
+// s is closing, or in the middle of sending a message.
 func (s *Conn) SendSignal(text []byte) bool {
 	if !maySignal(s) {
 		return false
@@ -245,7 +246,8 @@ func (s *Conn) SendSignal(text []byte) bool {
 	return true
 }
 
-// Follows reports whether the client has asked for position markers, with which it can resume a feed after reconnecting.
+// Follows reports whether the client has asked for position markers, with which it can resume a feed after
+// reconnecting.
 func (s *Conn) Follows() bool { return s.extra != nil && s.extra.marks }
 
 // appendMarked appends the encoded frames in burst, and then a text message with their position in the feed. A notice

@@ -68,8 +68,8 @@ func (s *silence) check(w *session.Worker, limit time.Duration) idleAction {
 	return idleWait
 }
 
-// pingedAfter records that a Ping was sent, which was due after an idle time of d. It caps the recorded idle time at d, so
-// that a late Ping does not shorten the peer's time to answer.
+// pingedAfter records that a Ping was sent, which was due after an idle time of d. It caps the recorded idle time at d,
+// so that a late Ping does not shorten the peer's time to answer.
 func (s *silence) pingedAfter(w *session.Worker, d time.Duration) {
 	s.shortenTo(w, d)
 	*s |= pinged
@@ -140,7 +140,8 @@ func (s *Conn) SendHeartbeatEarlier(pause time.Duration) {
 	s.arm()
 }
 
-// Timeout handles the connection's timer. It enforces the handshake, close and inactivity timeouts, and sends keepalives.
+// Timeout handles the connection's timer. It enforces the handshake, close and inactivity timeouts, and sends
+// keepalives.
 func (s *Conn) Timeout() {
 	limit := s.inactivity()
 	switch {
@@ -180,8 +181,8 @@ func (s *Conn) Timeout() {
 	s.arm()
 }
 
-// isReading reports whether a slow peer has received more of its queued data since the last call. It allocates state only
-// if data is queued.
+// isReading reports whether a slow peer has received more of its queued data since the last call. It allocates state
+// only if data is queued.
 func (s *Conn) isReading() bool {
 	if s.extra != nil {
 		return s.extra.reading.Check(s.Worker(), s.t)

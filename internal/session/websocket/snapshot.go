@@ -57,7 +57,8 @@ type CompressionSnapshot struct {
 	InFrame bool // The service has sent only a part of a frame. Releases up to 1.7.0 lack this field.
 }
 
-// An ExtensionSnapshot saves the state of KAAZING's ping-pong and idle-timeout WebSocket extensions for a binary upgrade.
+// An ExtensionSnapshot saves the state of KAAZING's ping-pong and idle-timeout WebSocket extensions for a binary
+// upgrade.
 type ExtensionSnapshot struct {
 	PingPong           bool
 	Idle               time.Duration

@@ -13,8 +13,8 @@ const pathVariable = "KZFAST_TAKEOVER_PATH"
 
 var startPath = findStartPath()
 
-// StartPath returns the absolute path by which the process was first started, with its symbolic links unresolved. It returns
-// "" if that is not known.
+// StartPath returns the absolute path by which the process was first started, with its symbolic links unresolved. It
+// returns "" if that is not known.
 func StartPath() string { return startPath }
 
 func findStartPath() string {

@@ -119,8 +119,8 @@ func (c *blockingConn) abort(err error) {
 	})
 }
 
-// wrapDialError wraps err in a [*net.OpError] with the Op "dial" if the TCP connect was still in progress. It must run on
-// the event loop.
+// wrapDialError wraps err in a [*net.OpError] with the Op "dial" if the TCP connect was still in progress. It must run
+// on the event loop.
 func (c *blockingConn) wrapDialError(err error) error {
 	t := c.t
 	if pending, ok := t.(*OverTLS); ok {

@@ -52,8 +52,8 @@ func (p *ForwardProxy) parseResponse(read []byte) (isComplete bool, err error) {
 	return true, nil
 }
 
-// sendConnect sends the CONNECT request on t. It returns a handler that reads the response, and passes t on to next after a
-// success.
+// sendConnect sends the CONNECT request on t. It returns a handler that reads the response, and passes t on to next
+// after a success.
 func (p *ForwardProxy) sendConnect(t session.Transport, next *handshakingConn) session.Handler {
 	t.Write(p.request())
 	return &proxyHandshake{Handler: next, next: next, proxy: p, t: t}

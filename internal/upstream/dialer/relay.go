@@ -28,8 +28,8 @@ type Relay interface {
 	Request(preamble []byte) (member *Path, request []byte)
 }
 
-// requestRelay returns an opener that sends request to a relaying member. Writes to the connection are buffered until the member has
-// connected to the backend. The error of any earlier failure wraps [upstream.ErrRelay].
+// requestRelay returns an opener that sends request to a relaying member. Writes to the connection are buffered until
+// the member has connected to the backend. The error of any earlier failure wraps [upstream.ErrRelay].
 func requestRelay(request []byte, timeout time.Duration, pending *handshakingConn) opener {
 	return func(t session.Transport) session.Handler {
 		t.Write(request)

@@ -21,13 +21,13 @@ import (
 type TLS struct {
 	handshaker  *engine.Handshaker
 	onHandshake func(error)
-	// probeHandshaker returns a handshaker with its own concurrency limit, so that a health check does not queue behind a
-	// storm of clients.
+	// probeHandshaker returns a handshaker with its own concurrency limit, so that a health check does not queue behind
+	// a storm of clients.
 	probeHandshaker func() *engine.Handshaker
 }
 
-// NewTLS returns a TLS client that uses config. roots is called for each connection to get the trusted CAs, and onHandshake
-// is called with the result of each handshake. Both may be nil.
+// NewTLS returns a TLS client that uses config. roots is called for each connection to get the trusted CAs, and
+// onHandshake is called with the result of each handshake. Both may be nil.
 func NewTLS(config *tls.Config, roots func() *x509.CertPool, onHandshake func(error)) *TLS {
 	o := engine.HandshakeOptions{Client: true, Roots: roots}
 	probeOptions := o
@@ -47,8 +47,9 @@ func (p *Path) UseTLS(config *tls.Config, roots func() *x509.CertPool, timeout t
 	p.TLS = NewTLS(config, roots, nil)
 }
 
-// bufferUntilReady creates the caller's handler with open, on a transport that buffers its writes until the connection is ready. If
-// tlsClient is set, that is after the TLS handshake. Otherwise it is when Connected or done is called on the result.
+// bufferUntilReady creates the caller's handler with open, on a transport that buffers its writes until the connection
+// is ready. If tlsClient is set, that is after the TLS handshake. Otherwise it is when Connected or done is called on
+// the result.
 func (k stack) bufferUntilReady(c *engine.Conn, tlsClient *TLS, open opener) *handshakingConn {
 	s := &handshakingConn{Conn: c, isProbe: k.isProbe, pacing: k.pacing, dialed: time.Now(), extraTime: k.extraTLSTime}
 	if tlsClient != nil {
@@ -72,9 +73,9 @@ func (o *OverTLS) CloseWrite() bool { return o.Transport.CloseWrite() }
 // Socket returns the underlying transport. The connection must be established.
 func (o *OverTLS) Socket() session.Transport { return o.Transport }
 
-// A handshakingConn is a dialed connection whose TLS, proxy or relay handshake is still in progress. To the caller's handler it
-// is a transport, which buffers writes. To the socket and the TLS layer it is a handler, which passes failures on to
-// the caller's handler.
+// A handshakingConn is a dialed connection whose TLS, proxy or relay handshake is still in progress. To the caller's
+// handler it is a transport, which buffers writes. To the socket and the TLS layer it is a handler, which passes
+// failures on to the caller's handler.
 type handshakingConn struct {
 	*engine.Conn
 	client     TLS // the TLS client; zero without TLS
@@ -106,8 +107,8 @@ func (s *handshakingConn) Connected() {
 	s.Conn.SetHandler(t)
 }
 
-// finishHandshake ends the handshake phase: it makes t the transport of the caller's handler, sends the buffered writes, and tells
-// that handler that it is connected. It returns the handler.
+// finishHandshake ends the handshake phase: it makes t the transport of the caller's handler, sends the buffered
+// writes, and tells that handler that it is connected. It returns the handler.
 func (s *handshakingConn) finishHandshake(t session.Transport) engine.Handler {
 	if s.client.onHandshake != nil {
 		s.client.onHandshake(nil)

@@ -128,7 +128,8 @@ func (c *Conn) send(frames []byte) {
 	}
 }
 
-// EndCall cancels the call unless both of its directions have ended, and reports whether the connection can carry another.
+// EndCall cancels the call unless both of its directions have ended, and reports whether the connection can carry
+// another.
 func (c *Conn) EndCall() (isReusable bool) {
 	if k := &c.call; k.id != 0 && !k.isReset && !(k.isSent && k.isComplete) {
 		c.send(http2.AppendWord(c.frames(), http2.ResetStream, k.id, uint32(http2.Cancel)))

@@ -40,9 +40,9 @@ type Sample struct {
 	Abandoned uint64 // the number of late clients that left without a response
 }
 
-// A HealthHistory is the recent history of a backend, from which its [Condition] is derived. One failure says little: a backend
-// is down when a later attempt fails too, and unsteady when it flaps several times within a minute. The zero value is an
-// empty history.
+// A HealthHistory is the recent history of a backend, from which its [Condition] is derived. One failure says little: a
+// backend is down when a later attempt fails too, and unsteady when it flaps several times within a minute. The zero
+// value is an empty history.
 //
 //	failures  ── x ─────────── x x x x x ──────── x ─ x ─ x ─ x ──
 //	condition                      down            unsteady
@@ -157,8 +157,8 @@ func (k *HealthHistory) sum() (all Sample) {
 	return all
 }
 
-// Evaluate returns the backend's condition, and when that began. With needsSlowProbe, the backend is Slow only if a probe was
-// slow too. That is for HTTP, where a late response may be a long poll.
+// Evaluate returns the backend's condition, and when that began. With needsSlowProbe, the backend is Slow only if a
+// probe was slow too. That is for HTTP, where a late response may be a long poll.
 func (k *HealthHistory) Evaluate(now time.Time, needsSlowProbe bool) (c Condition, since time.Time) {
 	isConfirmed := k.probeFailed || k.lastFailure.Sub(k.firstFailure) >= confirmGap
 	if k.IsFailing() && now.Sub(k.lastFailure) < failureExpiry && isConfirmed {

@@ -1,5 +1,5 @@
-// Package outage keeps the statistics of a backend and logs its outages, with the reason and the number of failed clients.
-// It logs a second after the first failure, then once a minute, and once more on recovery.
+// Package outage keeps the statistics of a backend and logs its outages, with the reason and the number of failed
+// clients. It logs a second after the first failure, then once a minute, and once more on recovery.
 //
 //	down := outage.New(log, "tcp://broker:1883")
 //	...
@@ -50,8 +50,8 @@ type Stats struct {
 // New returns empty statistics for the backend at uri, whose outages go to log.
 func New(log *slog.Logger, uri string) *Stats { return &Stats{log: log, uri: secrets.Hide(uri)} }
 
-// NewShared is like New for a backend whose one connection serves all clients. It calls clients for the number of affected
-// clients in each log line.
+// NewShared is like New for a backend whose one connection serves all clients. It calls clients for the number of
+// affected clients in each log line.
 func NewShared(log *slog.Logger, uri string, clients func() int) *Stats {
 	return &Stats{log: log, uri: secrets.Hide(uri), sharedClients: clients}
 }
@@ -63,8 +63,8 @@ func (b *Stats) SetLogger(log *slog.Logger) {
 	b.log = log
 }
 
-// Failed records and logs a failed connect or a broken connection, and the number of clients that failed as a result. It
-// begins an outage, unless err is [io.EOF] (an orderly close) or only shows an overload.
+// Failed records and logs a failed connect or a broken connection, and the number of clients that failed as a result.
+// It begins an outage, unless err is [io.EOF] (an orderly close) or only shows an overload.
 func (b *Stats) Failed(err error, clients int) { b.Record(err, clients, Logged) }
 
 // Record is like Failed, but impact decides whether the failure begins an outage and is logged.

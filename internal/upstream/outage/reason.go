@@ -32,8 +32,8 @@ const ErrRetried = Unavailable("it has responded with a status of kz:connect.ret
 // ErrBackedUp means that a client has timed out while connects or handshakes to an overloaded backend were throttled.
 const ErrBackedUp = Unavailable("it does not accept connections as fast as clients arrive")
 
-// Exhausted reports whether err means that this machine has run out of ports, file descriptors or memory. The backend may
-// then be healthy.
+// Exhausted reports whether err means that this machine has run out of ports, file descriptors or memory. The backend
+// may then be healthy.
 func Exhausted(err error) bool {
 	for _, e := range []syscall.Errno{
 		syscall.EADDRNOTAVAIL, syscall.EADDRINUSE, syscall.EMFILE, syscall.ENFILE, syscall.ENOBUFS, syscall.ENOMEM, syscall.EAGAIN,
@@ -45,8 +45,8 @@ func Exhausted(err error) bool {
 	return false
 }
 
-// Status returns the HTTP status for a client whose backend has failed with err: 504 for a timeout, 503 if local resources
-// are exhausted or the backends are [Unavailable], and otherwise 502.
+// Status returns the HTTP status for a client whose backend has failed with err: 504 for a timeout, 503 if local
+// resources are exhausted or the backends are [Unavailable], and otherwise 502.
 func Status(err error) int {
 	var timeout net.Error
 	var unavailable Unavailable

@@ -65,8 +65,8 @@ type failure struct {
 	reproducible bool
 }
 
-// describe returns the failure's message for operators, its time, and whether a probe would fail the same way. The result is
-// cached, because status reports and alarms ask several times a second.
+// describe returns the failure's message for operators, its time, and whether a probe would fail the same way. The
+// result is cached, because status reports and alarms ask several times a second.
 func (f *failure) describe() (reason string, at time.Time, reproducible bool) {
 	f.described.Do(func() { f.reason, f.reproducible = Reason(f.err), isReproducible(f.err) })
 	return f.reason, f.at, f.reproducible
@@ -80,8 +80,8 @@ func (b *Stats) Connected(elapsed time.Duration) {
 	b.RecordSuccess()
 }
 
-// Opened counts an open connection without counting a connect, as for one inherited in a binary upgrade. Call Ended when it
-// closes.
+// Opened counts an open connection without counting a connect, as for one inherited in a binary upgrade. Call Ended
+// when it closes.
 func (b *Stats) Opened() { b.open.Add(1) }
 
 // Ended counts a connection as closed.

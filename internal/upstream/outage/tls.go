@@ -44,8 +44,8 @@ func tlsReason(err error) string {
 	return handshakeReason(err)
 }
 
-// handshakeReason explains a failed TLS handshake to operators, without advice on certificate pinning. It returns "" for an
-// error that it does not recognize.
+// handshakeReason explains a failed TLS handshake to operators, without advice on certificate pinning. It returns ""
+// for an error that it does not recognize.
 func handshakeReason(err error) string {
 	var (
 		record    tls.RecordHeaderError
@@ -105,8 +105,9 @@ func (e NotPinnedError) Error() string {
 	return "its certificate is not pinned: if the backend has a new one, add " + string(e) + " to kz:connect.fingerprint"
 }
 
-// WithoutPinningAdvice wraps a TLS error from a server whose certificate cannot be pinned in the configuration. For a self-signed
-// certificate, [Reason] then recommends the truststore instead of a fingerprint. Other errors are returned unchanged.
+// WithoutPinningAdvice wraps a TLS error from a server whose certificate cannot be pinned in the configuration. For a
+// self-signed certificate, [Reason] then recommends the truststore instead of a fingerprint. Other errors are returned
+// unchanged.
 func WithoutPinningAdvice(err error) error {
 	if pinRemedy(err) == "" {
 		return err
@@ -119,7 +120,8 @@ type unpinnableError struct{ error }
 // Unwrap returns the underlying certificate error.
 func (e unpinnableError) Unwrap() error { return e.error }
 
-// pinRemedy returns the advice to append to the error message if err is about a self-signed certificate, and otherwise "".
+// pinRemedy returns the advice to append to the error message if err is about a self-signed certificate, and otherwise
+// "".
 func pinRemedy(err error) string {
 	failed, ok := errors.AsType[*tls.CertificateVerificationError](err)
 	if !ok || len(failed.UnverifiedCertificates) == 0 {

@@ -12,6 +12,6 @@
 //		checked.Fill(p)
 //	}
 //
-// A buffer that is never released is no fault: the garbage collector frees it. A [Ledger] can find those that it does not.
-// All functions are safe for any goroutine.
+// A buffer that is never released is no fault: the garbage collector frees it. A [Ledger] can find those that it does
+// not. All functions are safe for any goroutine.
 package checked

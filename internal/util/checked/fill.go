@@ -27,8 +27,8 @@ func Fill(p []byte) {
 	}
 }
 
-// Inspect reports a fault if output contains the fill pattern. It must see the bytes before they are encrypted, masked or
-// compressed.
+// Inspect reports a fault if output contains the fill pattern. It must see the bytes before they are encrypted, masked
+// or compressed.
 func Inspect(output []byte) {
 	at := bytes.Index(output, []byte(needle))
 	if at < 0 {
@@ -46,8 +46,8 @@ func InspectInput(input []byte) {
 	}
 }
 
-// fillUsed overwrites p, and its capacity up to the first block that still has the pattern. So the cost depends on how much
-// was used since the last call, and not on the capacity. It returns the filled part, with that block.
+// fillUsed overwrites p, and its capacity up to the first block that still has the pattern. So the cost depends on how
+// much was used since the last call, and not on the capacity. It returns the filled part, with that block.
 func fillUsed(p []byte) (filled []byte) {
 	n := min((len(p)+len(block)-1)/len(block)*len(block), cap(p))
 	p = p[:cap(p)]

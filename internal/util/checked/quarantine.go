@@ -21,15 +21,16 @@ var buffers, structs quarantine
 // is still unchanged when it leaves the quarantine, recycle is called, on any goroutine.
 func HoldBuffer(slice *[]byte, recycle func()) { buffers.add(bufferEntry(slice, recycle)) }
 
-// Hold keeps the released struct to which x points in the quarantine. Nobody may write to it, unless [Reclaim] has been called.
-// What the struct refers to is not checked.
+// Hold keeps the released struct to which x points in the quarantine. Nobody may write to it, unless [Reclaim] has been
+// called. What the struct refers to is not checked.
 func Hold(x any) {
 	if e := structEntry(x); structs.add(e) {
 		structs.seal(e)
 	}
 }
 
-// Reclaim verifies the struct to which x points, and takes it out of the quarantine for reuse. It need not be there any more.
+// Reclaim verifies the struct to which x points, and takes it out of the quarantine for reuse. It need not be there any
+// more.
 func Reclaim(x any) { structs.reclaim(reflect.ValueOf(x).UnsafePointer()).finish() }
 
 // Flush verifies and empties the quarantines.

@@ -27,8 +27,8 @@ type Dialer struct {
 	silent Silent[netip.AddrPort]
 }
 
-// Try connects to each address of server (host:port) until try returns nil, as in [Silent.Try]. try owns the connection.
-// If all fail, it also tries the addresses that the name has gained meanwhile.
+// Try connects to each address of server (host:port) until try returns nil, as in [Silent.Try]. try owns the
+// connection. If all fail, it also tries the addresses that the name has gained meanwhile.
 func (d *Dialer) Try(ctx context.Context, server string, timeout time.Duration, try func(context.Context, net.Conn) error) error {
 	attempt := func(ctx context.Context, addr netip.AddrPort) error {
 		c, err := d.connect(ctx, addr)

@@ -1,5 +1,5 @@
-// Package failover fails over between equivalent servers. It tries them in order, each with its own timeout, and tries those
-// that recently timed out last.
+// Package failover fails over between equivalent servers. It tries them in order, each with its own timeout, and tries
+// those that recently timed out last.
 package failover
 
 import (
@@ -26,7 +26,8 @@ const (
 	maxSilent     = 1024            // the set of unresponsive servers is cleared when it exceeds this size
 )
 
-// Is reports whether k recently failed to respond. Once per retryInterval it returns false, so that one caller probes k.
+// Is reports whether k recently failed to respond. Once per retryInterval it returns false, so that one caller probes
+// k.
 func (s *Silent[K]) Is(k K) bool {
 	if !s.nonEmpty.Load() {
 		return false
@@ -42,7 +43,8 @@ func (s *Silent[K]) Is(k K) bool {
 	return silent
 }
 
-// Last returns list with the silent servers moved to the end. It does not modify list, and returns it if none is silent.
+// Last returns list with the silent servers moved to the end. It does not modify list, and returns it if none is
+// silent.
 func (s *Silent[K]) Last(list []K) []K {
 	if len(list) < 2 || !s.nonEmpty.Load() {
 		return list
@@ -86,8 +88,8 @@ func (s *Silent[K]) Succeeded(k K) {
 	s.nonEmpty.Store(len(s.retryAt) > 0)
 }
 
-// Try calls try for each server in list until it returns nil. Each gets an equal share of the time left in ctx, but at least
-// two seconds and at most timeout. The error joins the errors of all attempts.
+// Try calls try for each server in list until it returns nil. Each gets an equal share of the time left in ctx, but at
+// least two seconds and at most timeout. The error joins the errors of all attempts.
 func (s *Silent[K]) Try(ctx context.Context, list []K, timeout time.Duration, try func(context.Context, K) error) error {
 	var errs []error
 	for i, k := range s.Last(list) {

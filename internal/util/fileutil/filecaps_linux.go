@@ -14,8 +14,8 @@ const attribute = "security.capability"
 // HasCapabilities reports whether the file at path has any capability.
 func HasCapabilities(path string) bool { return readCapabilities(path) != nil }
 
-// CopyCapabilities copies the capabilities of the file from, if it has any, to the file to. That requires CAP_SETFCAP. A later
-// write or change of owner removes the capabilities again.
+// CopyCapabilities copies the capabilities of the file from, if it has any, to the file to. That requires CAP_SETFCAP.
+// A later write or change of owner removes the capabilities again.
 func CopyCapabilities(from, to string) error {
 	caps := readCapabilities(from)
 	if caps == nil {

@@ -12,8 +12,8 @@ import (
 // This file writes to a path given by the user: a new or existing file, a device, a pipe or a symbolic link. Only the
 // content of a regular file is ever replaced.
 
-// IsOutputStream reports whether name is a device, a pipe or stdout. Such a target has no directory for related files, and no
-// contents to protect from overwriting.
+// IsOutputStream reports whether name is a device, a pipe or stdout. Such a target has no directory for related files,
+// and no contents to protect from overwriting.
 func IsOutputStream(name string) bool {
 	info, err := os.Stat(name)
 	return err == nil && (!info.Mode().IsRegular() && !info.IsDir() || isStdout(info))
@@ -24,8 +24,8 @@ func isStdout(info fs.FileInfo) bool {
 	return err == nil && os.SameFile(info, out)
 }
 
-// CheckOutput returns the error that [WriteOutput] would return, so that a command can fail before it prompts the user. An existing
-// file is an error unless overwrite is set.
+// CheckOutput returns the error that [WriteOutput] would return, so that a command can fail before it prompts the user.
+// An existing file is an error unless overwrite is set.
 func CheckOutput(name string, overwrite bool) error {
 	info, err := os.Stat(name)
 	switch {
@@ -55,7 +55,8 @@ type existsError struct{}
 func (existsError) Error() string        { return "exists" }
 func (existsError) Is(target error) bool { return target == fs.ErrExist }
 
-// WriteOutput writes text to name. A regular file is replaced atomically and keeps its owner and mode; mode is for a new file.
+// WriteOutput writes text to name. A regular file is replaced atomically and keeps its owner and mode; mode is for a
+// new file.
 func WriteOutput(name string, text []byte, mode fs.FileMode, overwrite bool) error {
 	if err := CheckOutput(name, overwrite); err != nil {
 		return err

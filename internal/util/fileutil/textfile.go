@@ -18,7 +18,8 @@ import (
 	"golang.org/x/text/encoding/unicode"
 )
 
-// ReadRegularText returns the first n bytes of a regular file as they are. It does not open other kinds, which may block.
+// ReadRegularText returns the first n bytes of a regular file as they are. It does not open other kinds, which may
+// block.
 func ReadRegularText(file string, n int64) ([]byte, error) {
 	info, err := os.Stat(file)
 	if err != nil {
@@ -81,8 +82,8 @@ func Lines(b []byte) []byte {
 	return bytes.ReplaceAll(bytes.ReplaceAll(b, []byte("\r\n"), []byte("\n")), []byte("\r"), []byte("\n"))
 }
 
-// UTF8 converts b to UTF-8 without a byte order mark. A byte order mark overrides the declared encoding ("" for none). Without
-// either, b is UTF-8 if it is valid as such, and Windows-1252 otherwise.
+// UTF8 converts b to UTF-8 without a byte order mark. A byte order mark overrides the declared encoding ("" for none).
+// Without either, b is UTF-8 if it is valid as such, and Windows-1252 otherwise.
 func UTF8(b []byte, declared string) ([]byte, error) {
 	var from encoding.Encoding
 	switch rest, marked := bytes.CutPrefix(b, []byte("\xef\xbb\xbf")); {
@@ -114,8 +115,8 @@ func UTF8(b []byte, declared string) ([]byte, error) {
 
 var errBroken = errors.New("the file has characters that are invalid in its encoding; save it as UTF-8")
 
-// readAsUTF8 lists the declared encodings that are read as UTF-8. Programs that build text in memory declare UTF-16 but save
-// another encoding; real UTF-16 is recognized by its bytes.
+// readAsUTF8 lists the declared encodings that are read as UTF-8. Programs that build text in memory declare UTF-16 but
+// save another encoding; real UTF-16 is recognized by its bytes.
 var readAsUTF8 = map[string]bool{"": true, "utf8": true, "usascii": true, "ascii": true, "utf16": true, "unicode": true}
 
 // codePage looks up an encoding such as windows-1252 or ISO-8859-15.

@@ -1,5 +1,5 @@
-// Package netif lists the network interfaces of this host with their addresses. A container host has hundreds, and on Linux
-// package net is too slow for them: [net.Interface.Addrs] reads the addresses of all interfaces for each one, and
+// Package netif lists the network interfaces of this host with their addresses. A container host has hundreds, and on
+// Linux package net is too slow for them: [net.Interface.Addrs] reads the addresses of all interfaces for each one, and
 // [net.Interfaces] their statistics too.
 package netif
 

@@ -1,8 +1,8 @@
 // Package paged provides a list that grows in small allocations.
 //
-// A slice with an element for each connection grows by megabytes at a time. That leaves garbage, and during a collection
-// the runtime has the allocating goroutine mark in proportion to the size: an event loop then stalls for tens of
-// milliseconds.
+// A slice with an element for each connection grows by megabytes at a time. That leaves garbage, and during a
+// collection the runtime has the allocating goroutine mark in proportion to the size: an event loop then stalls for
+// tens of milliseconds.
 package paged
 
 const pageSize = 512

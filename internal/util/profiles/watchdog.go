@@ -13,8 +13,8 @@ type Watchdog struct {
 	cancel context.CancelCauseFunc
 }
 
-// Watch returns the context of a request. It ends with the cause [context.DeadlineExceeded] if the response's header, or one
-// read through [Watchdog.Reader], takes longer than limit.
+// Watch returns the context of a request. It ends with the cause [context.DeadlineExceeded] if the response's header,
+// or one read through [Watchdog.Reader], takes longer than limit.
 func Watch(parent context.Context, limit time.Duration) (context.Context, *Watchdog) {
 	ctx, cancel := context.WithCancelCause(parent)
 	return ctx, &Watchdog{limit, time.AfterFunc(limit, func() { cancel(context.DeadlineExceeded) }), cancel}

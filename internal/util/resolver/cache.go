@@ -148,8 +148,8 @@ func (n *Name) start() {
 	}()
 }
 
-// complete adds to found the known addresses of a family whose query has failed. Go's resolver asks for both families at
-// once, and reports no error if one of them gets an answer.
+// complete adds to found the known addresses of a family whose query has failed. Go's resolver asks for both families
+// at once, and reports no error if one of them gets an answer.
 func (r *Resolver) complete(ctx context.Context, host string, found []netip.Addr, known answer) []netip.Addr {
 	for network, isOfFamily := range map[string]func(netip.Addr) bool{"ip4": netip.Addr.Is4, "ip6": netip.Addr.Is6} {
 		if slices.ContainsFunc(found, isOfFamily) || !slices.ContainsFunc(known.addrs, isOfFamily) {

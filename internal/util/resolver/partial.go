@@ -7,8 +7,8 @@ import (
 	"time"
 )
 
-// Some name servers list only a part of a name's addresses in each answer, and do not say so. A name therefore remembers
-// the addresses that its latest answer omits, for the sticky sessions on them.
+// Some name servers list only a part of a name's addresses in each answer, and do not say so. A name therefore
+// remembers the addresses that its latest answer omits, for the sticky sessions on them.
 
 const (
 	// omittedTime is how long an address is remembered while every answer omits it.

@@ -28,8 +28,8 @@ const (
 	fileCacheTime = 5 * time.Second
 	// Grace is how long a caller waits for a newer answer to a name that has been looked up before.
 	Grace = 250 * time.Millisecond
-	// NewNameTimeout is how long a start or a reload waits for a new name. With the default timeout of 5 s, it is enough to
-	// reach the last of the three name servers that resolv.conf may list.
+	// NewNameTimeout is how long a start or a reload waits for a new name. With the default timeout of 5 s, it is
+	// enough to reach the last of the three name servers that resolv.conf may list.
 	NewNameTimeout = 12 * time.Second
 )
 
@@ -140,12 +140,12 @@ func (r *Resolver) lookup(ctx context.Context, host string, force bool) ([]netip
 	return n.addrs, n.err
 }
 
-// graceEnd returns until when a caller waits for a name that has been looked up before. It counts from the oldest lookup
-// in flight, so that a silent name server delays a reload once, and not once for each name. Held lock: mu.
+// graceEnd returns until when a caller waits for a name that has been looked up before. It counts from the oldest
+// lookup in flight, so that a silent name server delays a reload once, and not once for each name. Held lock: mu.
 func (r *Resolver) graceEnd() time.Time { return r.lookups[0].began.Add(Grace) }
 
-// Prepare resolves the names of a configuration concurrently. It waits up to [NewNameTimeout] for new names and [Grace] for
-// others. The answers expire early, since they may not reflect a recent edit of /etc/hosts or resolv.conf.
+// Prepare resolves the names of a configuration concurrently. It waits up to [NewNameTimeout] for new names and [Grace]
+// for others. The answers expire early, since they may not reflect a recent edit of /etc/hosts or resolv.conf.
 func (r *Resolver) Prepare(hosts ...string) {
 	deadlines := make(map[*lookup]time.Time)
 	r.mu.Lock()

@@ -11,9 +11,9 @@ import (
 	"golang.org/x/net/dns/dnsmessage"
 )
 
-// A trace records the outcome of each query of one lookup. Go's resolver sends a query for each search domain and address
-// family, but reports only one of their errors: a SERVFAIL for app.svc.example followed by an NXDOMAIN for app is "no such
-// host". Its StrictErrors misses REFUSED, and fails a lookup for a search domain that never had the name.
+// A trace records the outcome of each query of one lookup. Go's resolver sends a query for each search domain and
+// address family, but reports only one of their errors: a SERVFAIL for app.svc.example followed by an NXDOMAIN for app
+// is "no such host". Its StrictErrors misses REFUSED, and fails a lookup for a search domain that never had the name.
 //
 // The trace stays empty if /etc/hosts or the C library answers.
 type trace struct {
@@ -93,9 +93,9 @@ func outcomeOf(h dnsmessage.Header, p *dnsmessage.Parser, kind dnsmessage.Type) 
 	return failed
 }
 
-// correctError corrects err, the result of looking up host, so that "no such host" is reported only if the name is really
-// gone. sources are the questions that gave the previous answer, and only their outcome decides that. Without sources,
-// every question must have been denied.
+// correctError corrects err, the result of looking up host, so that "no such host" is reported only if the name is
+// really gone. sources are the questions that gave the previous answer, and only their outcome decides that. Without
+// sources, every question must have been denied.
 func (t *trace) correctError(host string, err error, sources []question) error {
 	t.mu.Lock()
 	defer t.mu.Unlock()

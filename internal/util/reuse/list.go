@@ -18,8 +18,8 @@ type List[T any] struct {
 	mark     Mark   // the mark that all items share
 }
 
-// NewList returns a list that keeps up to limit objects. reset clears an object. It is called by Put, so that an idle object
-// refers to nothing, and again by Get, in case a caller has written to the object after Put.
+// NewList returns a list that keeps up to limit objects. reset clears an object. It is called by Put, so that an idle
+// object refers to nothing, and again by Get, in case a caller has written to the object after Put.
 func NewList[T any](g *Guard, limit int, reset func(*T)) List[T] {
 	return List[T]{guard: g, limit: limit, reset: reset}
 }

@@ -25,8 +25,8 @@ func Index() int {
 	return int(i.(uint8)) & (Count - 1)
 }
 
-// A Counter is a single atomic until writers collide often, and from then on has a cell for each stripe. So thousands of
-// quiet counters stay small. The zero value is ready, and safe for any goroutine.
+// A Counter is a single atomic until writers collide often, and from then on has a cell for each stripe. So thousands
+// of quiet counters stay small. The zero value is ready, and safe for any goroutine.
 type Counter[T int64 | uint64] struct {
 	base       atomic.Int64
 	contention atomic.Pointer[contention] // nil before the first collision

@@ -7,9 +7,9 @@ import (
 
 // This file lets long background work share a processor with the event loops.
 //
-// Go's scheduler preempts a goroutine only after 10 ms, and while one is runnable it polls the network no more often. So
-// with all processors busy, work such as a large scrape delays every client by that much, again and again. runtime.Gosched
-// does not help, because the scheduler takes the goroutine back before it polls. A short sleep does.
+// Go's scheduler preempts a goroutine only after 10 ms, and while one is runnable it polls the network no more often.
+// So with all processors busy, work such as a large scrape delays every client by that much, again and again.
+// runtime.Gosched does not help, because the scheduler takes the goroutine back before it polls. A short sleep does.
 
 const (
 	minSlice, maxSlice = time.Millisecond, 10 * time.Millisecond // bounds of the work time between two pauses
@@ -29,7 +29,8 @@ type Slicer struct {
 
 // Step is called between small pieces of work, of a few microseconds each. It pauses if the current slice is over.
 //
-// Saturated loops can make a pause last far longer than was asked for. The next slice then grows, so that the work still ends.
+// Saturated loops can make a pause last far longer than was asked for. The next slice then grows, so that the work
+// still ends.
 func (s *Slicer) Step() {
 	if s == nil {
 		return

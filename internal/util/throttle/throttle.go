@@ -28,8 +28,8 @@ type window struct {
 	suppressed int // events suppressed since the last allowed one
 }
 
-// Allow lets burst events of a key pass in each interval. It reports whether this one is to be logged, and if so how many
-// were suppressed before it.
+// Allow lets burst events of a key pass in each interval. It reports whether this one is to be logged, and if so how
+// many were suppressed before it.
 func (t *Throttle) Allow(key string, burst int, interval time.Duration, now time.Time) (suppressed int, ok bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -14,9 +14,9 @@ import (
 	"github.com/kzfast/kzfast/internal/snapshot/formats"
 )
 
-// Both messages consist of fields (see package formats). An offer is a sequence of keys, each followed by its addresses.
-// A key without any says that the member is cut off from that backend. A member that shuts down adds its deadline.
-// A request is a 32-bit length, one key, one address and an optional prefix.
+// Both messages consist of fields (see package formats). An offer is a sequence of keys, each followed by its
+// addresses. A key without any says that the member is cut off from that backend. A member that shuts down adds its
+// deadline. A request is a 32-bit length, one key, one address and an optional prefix.
 const (
 	tagKey = iota + 1
 	tagAddr

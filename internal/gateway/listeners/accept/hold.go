@@ -35,8 +35,8 @@ func (ls *Listeners) HTTP2Conns() (n int) {
 	return n
 }
 
-// HoldClients leaves new connections in the listen queue until release is called. Reverse tunnels have no such queue and
-// keep delivering clients, so TLS handshakes are deferred too: the new process can begin one, but not continue it.
+// HoldClients leaves new connections in the listen queue until release is called. Reverse tunnels have no such queue
+// and keep delivering clients, so TLS handshakes are deferred too: the new process can begin one, but not continue it.
 func (ls Upgrade) HoldClients() (release func()) {
 	ls.deferring.Store(true)
 	resume := ls.Engine.HoldAccept()

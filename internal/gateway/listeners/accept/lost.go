@@ -5,8 +5,8 @@ import (
 	"github.com/kzfast/kzfast/internal/session"
 )
 
-// A connection that is not restored after a reload has no handler, so its client would wait forever. It is closed here, so
-// that the client reconnects.
+// A connection that is not restored after a reload has no handler, so its client would wait forever. It is closed here,
+// so that the client reconnects.
 
 // lost counts the connections that were not restored, and the clients among them.
 type lost struct{ streams, clients int }

@@ -44,8 +44,8 @@ func OwnershipOf(r *front.Route, c *conf.Service, a *conf.Accept, earlier []*fro
 	return o
 }
 
-// backendsOf returns the addresses of the HTTP and WebSocket backends of c, sorted. All names of the loopback interface count
-// as one.
+// backendsOf returns the addresses of the HTTP and WebSocket backends of c, sorted. All names of the loopback interface
+// count as one.
 func backendsOf(c *conf.Service) (addrs []string) {
 	for _, u := range c.Connects {
 		if ip, err := netip.ParseAddr(u.Host); err == nil && (ip.IsLoopback() || ip.IsUnspecified()) {
@@ -290,7 +290,8 @@ func (s *ownerSearch) isClaimedBy(c *claimant, literal *front.Route, rest []byte
 		// A request for exactly /chat does not belong to /chat/.
 		return false
 	}
-	// Of two accepts that differ only in spelling, such as /Admin/ and /admin/, each keeps its own responses and limits.
+	// Of two accepts that differ only in spelling, such as /Admin/ and /admin/, each keeps its own responses and
+	// limits.
 	return restrictsClients(c.route) || len(c.route.Origins.Constraints) > 0 || c.depth > depthOf([]byte(literal.Path))
 }
 
@@ -374,9 +375,9 @@ func (s *ownerSearch) isOwnService(r *front.Route) bool {
 	return s.own.Balancer == nil && a != nil && b != nil && (a.Service == b.Service || s.balancesOwn(r))
 }
 
-// servesBackendAbove reports whether any accept above the path leads to the request's backend, at h or at another matching
-// host. h may be nil. Accepts in between need not have a backend, such as an http.response that hides part of a
-// website.
+// servesBackendAbove reports whether any accept above the path leads to the request's backend, at h or at another
+// matching host. h may be nil. Accepts in between need not have a backend, such as an http.response that hides part of
+// a website.
 func (s *ownerSearch) servesBackendAbove(h *host) bool {
 	leadsThere := func(h *host) bool {
 		return h != nil && h.bindings.find(s.path, func(b *binding) bool {

@@ -20,7 +20,8 @@ type PathSegment struct {
 	isClosed bool
 }
 
-// cutSegment cuts the first segment and its separator off path. It appends the name to buf, in its loosest form, which may be empty.
+// cutSegment cuts the first segment and its separator off path. It appends the name to buf, in its loosest form, which
+// may be empty.
 func cutSegment(buf, path []byte) (name []byte, s PathSegment, rest []byte) {
 	plain := 0
 	for plain < len(path) && path[plain]-'a' <= 'z'-'a' { // fast path for lower-case letters

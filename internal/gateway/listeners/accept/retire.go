@@ -14,8 +14,8 @@ import (
 // next address after a refused connection, but not after a connection that was accepted and then closed, or after a
 // 503.
 
-// Retire closes the client ports that serve neither HTTP requests nor a balancer, and returns their addresses. They never
-// reopen. Clients in the listen queue are accepted first, and connections stay open.
+// Retire closes the client ports that serve neither HTTP requests nor a balancer, and returns their addresses. They
+// never reopen. Clients in the listen queue are accepted first, and connections stay open.
 //
 // A port is spared if needsPort reports true for one of its routes. hasSpared then tells the caller to try again later.
 func (p ClientPorts) Retire(needsPort func(*session.Route) bool) (closed []string, hasSpared bool) {

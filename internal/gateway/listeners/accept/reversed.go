@@ -11,7 +11,8 @@ import (
 	"github.com/kzfast/kzfast/internal/transport"
 )
 
-// An Inlet is the listener for clients that arrive through a reverse tunnel under one name. Any loop may call its methods.
+// An Inlet is the listener for clients that arrive through a reverse tunnel under one name. Any loop may call its
+// methods.
 type Inlet struct {
 	ls     *Listeners
 	socket *socket

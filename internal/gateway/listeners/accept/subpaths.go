@@ -7,11 +7,11 @@ import (
 	"github.com/kzfast/kzfast/conf"
 )
 
-// Subpaths returns [front.Route].Subpaths for the accept URI of a balancer. It is nil unless a service of this member that is
-// balanced by that URI passes subpaths to its backend.
+// Subpaths returns [front.Route].Subpaths for the accept URI of a balancer. It is nil unless a service of this member
+// that is balanced by that URI passes subpaths to its backend.
 //
-// A subpath that may lead to another accept of the member is not sent on. The balancer would otherwise relay clients to a
-// service that it does not publish, or serve them past that service's rules.
+// A subpath that may lead to another accept of the member is not sent on. The balancer would otherwise relay clients to
+// a service that it does not publish, or serve them past that service's rules.
 func (x *Index) Subpaths(balancer conf.URI) func(rest []byte) bool {
 	var passes bool
 	var nested PathTree[struct{}]

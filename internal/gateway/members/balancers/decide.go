@@ -108,7 +108,8 @@ func decide[T table](f *facts, targets T) decision {
 	}
 
 	if redirects {
-		// Skipping an optional redirect saves a connection and a TLS handshake, unless a configured mode or policy asks for it.
+		// Skipping an optional redirect saves a connection and a TLS handshake, unless a configured mode or policy asks
+		// for it.
 		maySkip := f.optional && f.mode == conf.RedirectOrRelay && f.policy == balance.Auto && !f.full
 		if maySkip && f.storm {
 			q.Policy = balance.Local // Prefer this member. Affinity to a live member still takes precedence.

@@ -73,8 +73,8 @@ func (b *balancer) explain(sq *front.Query) (c api.Choice, d decision) {
 	return c, d
 }
 
-// explainEligible explains why the eligible target p was or was not chosen in the decision d. chance is the target's estimated
-// probability.
+// explainEligible explains why the eligible target p was or was not chosen in the decision d. chance is the target's
+// estimated probability.
 func (b *balancer) explainEligible(q *balance.Query, p *balance.Prospect, d decision, chance float64) string {
 	chosen, here := p.Target == d.target, d.action == front.ActionServe
 	isNamed := q.Cookie.Outcome(p.Target) == balance.Hit
@@ -111,8 +111,8 @@ type simulatedClient netip.Addr
 // RemoteAddr implements [front.Client].
 func (i simulatedClient) RemoteAddr() netip.AddrPort { return netip.AddrPortFrom(netip.Addr(i), 0) }
 
-// simulateQuery builds the balancer query for the simulated client that question describes. A WebSocket client is assumed not
-// to follow redirects.
+// simulateQuery builds the balancer query for the simulated client that question describes. A WebSocket client is
+// assumed not to follow redirects.
 func simulateQuery(question *api.Question, class balance.Class) (*front.Query, error) {
 	sq := &front.Query{Request: new(http1.Request), Secure: question.Secure, Transport: simulatedClient(question.Client)}
 	switch kind := question.Kind; {

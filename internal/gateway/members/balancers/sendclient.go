@@ -43,8 +43,8 @@ func (b *balancer) Balance(sq *front.Query, a *front.Decision) {
 	}
 }
 
-// repeatDecision fills a with the decision that was made before the request had to wait. It reports false if that target no
-// longer accepts the client. It looks the route up again, because a reload may have replaced it.
+// repeatDecision fills a with the decision that was made before the request had to wait. It reports false if that
+// target no longer accepts the client. It looks the route up again, because a reload may have replaced it.
 func (b *balancer) repeatDecision(sq *front.Query, a *front.Decision) bool {
 	chosen := sq.Chosen
 	t := b.all.Table.LocalTarget(b.uri, chosen.Target)
@@ -120,9 +120,9 @@ func (b *balancer) count(q *balance.Query, t *balance.Target, client front.Clien
 	}
 }
 
-// setStickyCookie sets the sticky cookie for the member of t in a, if the client needs a new one. A redirected WebSocket
-// client always gets one, because its timestamp records the time of the redirect. Plain HTTP clients make many requests
-// at once, so their cookie does not record redirects.
+// setStickyCookie sets the sticky cookie for the member of t in a, if the client needs a new one. A redirected
+// WebSocket client always gets one, because its timestamp records the time of the redirect. Plain HTTP clients make
+// many requests at once, so their cookie does not record redirects.
 func (b *balancer) setStickyCookie(q *balance.Query, t *balance.Target, client front.ClientKind, a *front.Decision, now time.Time) {
 	if b.cookies == nil {
 		return
@@ -141,7 +141,8 @@ func (b *balancer) setStickyCookie(q *balance.Query, t *balance.Target, client f
 	a.SetCookie = b.cookies.AppendSetCookie(a.SetCookie, t, q.Secure, date)
 }
 
-// reportNoTarget records that a client was refused because no target is available, and logs a warning at most once a second.
+// reportNoTarget records that a client was refused because no target is available, and logs a warning at most once a
+// second.
 func (b *balancer) reportNoTarget(q *front.Query, now time.Time) {
 	b.refuse(q, front.NoTarget, cmp.Or(b.none, http.StatusServiceUnavailable))
 	last := b.complained.Load()

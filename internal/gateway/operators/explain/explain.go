@@ -1,6 +1,6 @@
-// Package explain says what a gateway would do with a request. It feeds the request's bytes to a worker of its own, which has
-// the gateway's routes, and records what the serving code decides. It has no rule of its own, opens no connection, and changes
-// no counter or limit.
+// Package explain says what a gateway would do with a request. It feeds the request's bytes to a worker of its own,
+// which has the gateway's routes, and records what the serving code decides. It has no rule of its own, opens no
+// connection, and changes no counter or limit.
 //
 //	Inquiry ─▶ bytes ─▶ front: parse, resolve, admit ─▶ front.DryRun ─▶ Preview of an authenticator, balancer or service ─▶ Explanation
 package explain

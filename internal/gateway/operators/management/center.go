@@ -55,7 +55,8 @@ func (m *Server) CancelCenterRequests() { m.centerRequests.end() }
 // AllowCenterRequests lets every [CommandCenter] serve requests, as it must again after a failed upgrade.
 func (m *Server) AllowCenterRequests() { m.centerRequests.begin(m.o.Tasks.Ctx) }
 
-// centerRequests tracks the requests at every [CommandCenter], so that they can be canceled. An event stream may last for hours.
+// centerRequests tracks the requests at every [CommandCenter], so that they can be canceled. An event stream may last
+// for hours.
 type centerRequests struct {
 	active atomic.Int64 // active counts the requests that are being served.
 

@@ -73,8 +73,8 @@ func (m *Server) Serve(o admin.Options, calls net.Listener) error {
 	return m.serveProbes(operators)
 }
 
-// StartSocket opens the admin socket. After an upgrade it waits only briefly, so that a slow file system cannot delay the
-// services.
+// StartSocket opens the admin socket. After an upgrade it waits only briefly, so that a slow file system cannot delay
+// the services.
 func (m *Server) StartSocket() {
 	o := SocketOptions{Config: m.o.Config, Server: m.API, Log: m.o.Log, Tasks: m.o.Tasks, Missing: m.o.Missing, Inherited: m.hadSocket}
 	if m.o.Upgraded {
@@ -112,8 +112,8 @@ func (m *Server) serveProbes(o *conf.Operators) error {
 	})
 }
 
-// listen opens the addresses of b, if any, and calls serve for each. After an upgrade it does not fail, but retries in the
-// background.
+// listen opens the addresses of b, if any, and calls serve for each. After an upgrade it does not fail, but retries in
+// the background.
 func (m *Server) listen(b conf.Bind, serve func(net.Listener) (wait func(), err error)) error {
 	served := make(map[netip.AddrPort]bool)
 	open := func() error { return m.open(b, served, serve) }

@@ -52,7 +52,8 @@ func (m *Server) InheritListeners(list []inherit.Kept) {
 	m.hadSocket = slices.ContainsFunc(list, func(k inherit.Kept) bool { return k.Network == "unix" })
 }
 
-// CheckListenAddresses checks that the configured addresses can be opened, while a failed upgrade can still be rolled back.
+// CheckListenAddresses checks that the configured addresses can be opened, while a failed upgrade can still be rolled
+// back.
 func (m *Server) CheckListenAddresses() error {
 	for _, b := range []conf.Bind{m.o.Config.Gateway.Operators.Listen, m.o.Config.Gateway.Operators.Probe} {
 		if err := m.open(b, make(map[netip.AddrPort]bool), func(l net.Listener) (func(), error) { return func() {}, l.Close() }); err != nil {

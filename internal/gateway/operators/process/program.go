@@ -18,8 +18,9 @@ var runningProgram = func() os.FileInfo {
 	return info
 }()
 
-// Program returns the path of the binary that an upgrade executes. If the running binary's file was replaced, as 'kzfast
-// upgrade' does, it is that file. Otherwise it is the current target of the path by which the process was started.
+// Program returns the path of the binary that an upgrade executes. If the running binary's file was replaced, as
+// 'kzfast upgrade' does, it is that file. Otherwise it is the current target of the path by which the process was
+// started.
 func Program() (string, error) {
 	path, err := os.Executable()
 	if info, err := os.Stat(path); err == nil && !os.SameFile(info, runningProgram) {

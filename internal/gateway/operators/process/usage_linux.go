@@ -32,7 +32,8 @@ func residentMemory() uint64 {
 
 var cpuController = sync.OnceValue(func() cgroup.CPU { return cgroup.FindCPU("/proc") })
 
-// usableCores is the number of cores that the process may keep busy. GOMAXPROCS follows a quota too, but rounds it up to 2 or more.
+// usableCores is the number of cores that the process may keep busy. GOMAXPROCS follows a quota too, but rounds it up
+// to 2 or more.
 func usableCores() float64 {
 	return min(float64(min(runtime.NumCPU(), runtime.GOMAXPROCS(0))), cpuController().Quota())
 }

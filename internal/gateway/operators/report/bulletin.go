@@ -36,8 +36,8 @@ func (b *Bulletin) LogStarting(version string) {
 	b.report.Infof("Configuration file: %s", b.cfg.File)
 }
 
-// LogStarted logs the served URIs and the startup time. previous is the Bulletin of the configuration before a reload, or
-// nil.
+// LogStarted logs the served URIs and the startup time. previous is the Bulletin of the configuration before a reload,
+// or nil.
 func (b *Bulletin) LogStarted(began time.Time, previous *Bulletin) {
 	if b.cfg.Bare {
 		b.listChanges(previous)

@@ -27,8 +27,8 @@ type Reporter struct {
 	failedReload atomic.Pointer[api.Alarm]
 }
 
-// Infof logs one of the lines that operators of KAAZING Gateway know. The values are formatted into the message, because
-// that is what people search for (management.md §1). A Plain log omits the line.
+// Infof logs one of the lines that operators of KAAZING Gateway know. The values are formatted into the message,
+// because that is what people search for (management.md §1). A Plain log omits the line.
 func (r *Reporter) Infof(format string, args ...any) {
 	if !r.Plain.Load() {
 		r.Log.Info(fmt.Sprintf(format, args...))

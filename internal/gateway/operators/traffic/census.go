@@ -39,8 +39,8 @@ func (c *loopReports) refresh(w *session.Worker) {
 	}
 }
 
-// collect runs report on every loop, stores the results in latest, and returns them. For a loop that does not respond in
-// time it uses the previous report, so that no counter ever decreases.
+// collect runs report on every loop, stores the results in latest, and returns them. For a loop that does not respond
+// in time it uses the previous report, so that no counter ever decreases.
 func collect[R any](workers []*session.Worker, latest []atomic.Pointer[R], report func(*session.Worker) *R) []*R {
 	done := make(chan struct{}, len(workers))
 	asked := 0

@@ -94,8 +94,8 @@ func (t *Traffic) Scan(ctx context.Context, from selection.Offset, visit func(*a
 }
 
 // walk calls fn for every session from the offset at onward, on the session's loop and in time slices. If fn returns
-// false, the current slice ends. After each slice, afterSlice runs on the caller's goroutine, and stops the walk by returning
-// false. walk returns the offset that it has reached.
+// false, the current slice ends. After each slice, afterSlice runs on the caller's goroutine, and stops the walk by
+// returning false. walk returns the offset that it has reached.
 func (t *Traffic) walk(ctx context.Context, at selection.Offset, fn func(*session.Worker, session.Session) bool, afterSlice func() bool) (selection.Offset, error) {
 	for ; at.Loop < len(t.Sessions); at.Loop, at.Left = at.Loop+1, selection.Start.Left {
 		left, proceed, err := walkLoop(ctx, t.Sessions[at.Loop], at.Left, fn, afterSlice)

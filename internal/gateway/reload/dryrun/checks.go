@@ -53,8 +53,8 @@ func (g *Generation) BlockedAddresses() []accept.Blocked {
 	return list
 }
 
-// CheckAddresses fails if next needs a port that it cannot bind. Ports that g has open do not count, since next inherits
-// them.
+// CheckAddresses fails if next needs a port that it cannot bind. Ports that g has open do not count, since next
+// inherits them.
 func (g *Generation) CheckAddresses(next *Plan) error {
 	for _, b := range next.Blocked {
 		forOperators := !b.UDP && slices.ContainsFunc(management.Binds(g.Config), func(own conf.Bind) bool { return int(own.Port) == int(b.Port) })

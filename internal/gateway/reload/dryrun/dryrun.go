@@ -65,8 +65,8 @@ func compare(ctx context.Context, g *Generation, next *Plan, method api.ReloadMe
 	return f, err
 }
 
-// A sessionGroup is the key by which sessions are counted: their service, and why they would be closed. The cause is zero
-// for sessions that stay.
+// A sessionGroup is the key by which sessions are counted: their service, and why they would be closed. The cause is
+// zero for sessions that stay.
 type sessionGroup struct {
 	service string
 	why     reload.Cause

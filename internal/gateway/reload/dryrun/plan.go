@@ -30,8 +30,8 @@ type Generation struct {
 	ClusterPort  members.Port
 }
 
-// A Plan describes what a gateway would serve if it were started. Before an upgrade, the new program sends its plan to the
-// running one as JSON. The two may be different releases, so fields may be added but never renamed or changed.
+// A Plan describes what a gateway would serve if it were started. Before an upgrade, the new program sends its plan to
+// the running one as JSON. The two may be different releases, so fields may be added but never renamed or changed.
 type Plan struct {
 	Release   string
 	Config    conf.Files // Config has the configuration files that were read.

@@ -13,11 +13,11 @@ import (
 )
 
 const (
-	// maxFinishTime bounds the wait of an upgrade for requests, whatever kz:drain.timeout is: kzfast reload and the systemd
-	// unit wait 60 s for the whole upgrade.
+	// maxFinishTime bounds the wait of an upgrade for requests, whatever kz:drain.timeout is: kzfast reload and the
+	// systemd unit wait 60 s for the whole upgrade.
 	maxFinishTime = 40 * time.Second
-	// maxCallTime bounds the wait for the last gRPC calls, during which new connections stay in the listen queue. It is well
-	// below the connect timeout of gRPC clients, which is 20 s.
+	// maxCallTime bounds the wait for the last gRPC calls, during which new connections stay in the listen queue. It is
+	// well below the connect timeout of gRPC clients, which is 20 s.
 	maxCallTime = 4 * time.Second
 	// finishPoll is how often an upgrade checks whether the requests have ended.
 	finishPoll = 5 * time.Millisecond
@@ -31,8 +31,8 @@ func (u *upgrader) finishRequests(ctx context.Context) (undo func()) {
 	began, timeout := time.Now(), u.finishTime()
 	wait, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	// findUnfinished misses some HTTP/2 requests, such as those that wait for a login. They get a short grace period, and so
-	// do endless streams such as those of a broadcast.
+	// findUnfinished misses some HTTP/2 requests, such as those that wait for a login. They get a short grace period,
+	// and so do endless streams such as those of a broadcast.
 	goAwayAt, servesGRPC := time.Time{}, u.servesGRPC()
 	http2 := func() bool {
 		// A gRPC client reconnects with HTTP/2 at once, so it gets GOAWAY less often.
@@ -91,8 +91,8 @@ func (u *upgrader) versionToWaitFor() byte {
 	return u.version
 }
 
-// holdRequests makes new requests wait until release is called, and ends the Command Center's event streams. Requests that
-// no snapshot can hold get [accept.UpgradeGrace] to finish, unless finishRequests has already waited for them.
+// holdRequests makes new requests wait until release is called, and ends the Command Center's event streams. Requests
+// that no snapshot can hold get [accept.UpgradeGrace] to finish, unless finishRequests has already waited for them.
 func (u *upgrader) holdRequests(ctx context.Context) (release func()) {
 	releaseSockets, began := u.sockets.Hold(), time.Now()
 	u.Management.CancelCenterRequests()
@@ -172,7 +172,8 @@ func (u *upgrader) awaitUnfinished(ctx context.Context, open *unfinished, busy f
 }
 
 const (
-	// pacingSnapshot is the snapshot format version of the first release that limits the rate of new backend connections.
+	// pacingSnapshot is the snapshot format version of the first release that limits the rate of new backend
+	// connections.
 	pacingSnapshot = 5
 	// maxQueueTime bounds the wait for the handshakes in the listen queues of backends.
 	maxQueueTime = 3 * time.Second

@@ -30,8 +30,8 @@ type frozenLoop struct {
 	err       error
 }
 
-// freezeLoops pauses all loops until thaw is called. It closes the connections that cannot be saved, and saves the others
-// in s. No loop reads meanwhile, so none can mistake a closed internal pipe for the end of a response body.
+// freezeLoops pauses all loops until thaw is called. It closes the connections that cannot be saved, and saves the
+// others in s. No loop reads meanwhile, so none can mistake a closed internal pipe for the end of a response body.
 func (u *upgrader) freezeLoops(ctx context.Context, s *wire.State, late int, routes routeNumbers) (files []int, thaw func(), err error) {
 	loops := make([]frozenLoop, len(u.Listeners.Workers))
 	var evicts atomic.Bool // This is set in the rare case that connections must be closed and the snapshot repeated.

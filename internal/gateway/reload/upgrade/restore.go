@@ -17,7 +17,8 @@ import (
 // RestoreOptions configure [Restore], which takes over the old process's connections after a binary upgrade.
 type RestoreOptions struct {
 	Migration *reload.Migration
-	// Commit is called before the first inherited socket is changed. From then on, the old program cannot take over again.
+	// Commit is called before the first inherited socket is changed. From then on, the old program cannot take over
+	// again.
 	Commit func()
 	// InheritFailures carries a route's failure counts across the upgrade. It receives the new route, which may be nil,
 	// and the counters that the old process has saved.
@@ -31,8 +32,8 @@ type restorer struct {
 	routes *reload.RestoredRoutes
 }
 
-// Restore takes over the connections in s, and returns once every loop serves them. The result counts the connections that
-// were kept and closed. ok is false if the loops have stopped.
+// Restore takes over the connections in s, and returns once every loop serves them. The result counts the connections
+// that were kept and closed. ok is false if the loops have stopped.
 func Restore(g Generation, o RestoreOptions, s *Snapshot) (result api.Reload, ok bool) {
 	u := &restorer{g, o, o.Migration.RestoreRoutes(s.State)}
 	unknownFiles := s.UnknownFiles()
@@ -60,7 +61,8 @@ func Restore(g Generation, o RestoreOptions, s *Snapshot) (result api.Reload, ok
 		}
 	}
 	u.Services.EachPool((*upstream.Pool).HoldQueue)
-	// All loops restore their sessions before any restores requests, since a request may refer to a session on another loop.
+	// All loops restore their sessions before any restores requests, since a request may refer to a session on another
+	// loop.
 	thaw, ok := u.Listeners.Engine.Freeze(
 		each(adopt), each(u.restoreSessions), each(u.restoreRequests),
 		(*engine.Loop).CatchUp, // This registers the sockets with the poller, so the reported pause includes that.
@@ -93,8 +95,8 @@ type restoredLoop struct {
 	lost    int // lost counts the clients that could not be restored.
 }
 
-// restorePoller reuses the old loop's poller, which saves registering every socket again. That works only if the number of
-// loops is unchanged.
+// restorePoller reuses the old loop's poller, which saves registering every socket again. That works only if the number
+// of loops is unchanged.
 func restorePoller(l *engine.Loop, r *restoredLoop, oldLoops int) error {
 	switch {
 	case r.Poller == nil:
@@ -150,8 +152,8 @@ func (u *restorer) restoreSession(w *front.Worker, k *session.Snapshot, p *accep
 	w.RestoreSession(k, route, p)
 }
 
-// A claimPassage restores a WebSocket that passes through an http.proxy, so that it counts toward its backend's connection
-// limit again.
+// A claimPassage restores a WebSocket that passes through an http.proxy, so that it counts toward its backend's
+// connection limit again.
 type claimPassage struct {
 	*accept.Passage
 	session.ClaimHolder

@@ -42,11 +42,12 @@ func (u *restorer) restoreServices(w *session.Worker, list []ServiceState, p *ac
 
 // A loopSnapshotter is a service with state on each loop, apart from its sessions, that survives an upgrade.
 type loopSnapshotter interface {
-	// SnapshotLoopState returns a snapshot of the service's state on the loop of w, and changes nothing. Its type must be registered
-	// with package columns. If it has a method Files() []int, the new process inherits those descriptors.
+	// SnapshotLoopState returns a snapshot of the service's state on the loop of w, and changes nothing. Its type must
+	// be registered with package columns. If it has a method Files() []int, the new process inherits those descriptors.
 	SnapshotLoopState(w *session.Worker, p session.Passage) (saved any)
-	// RestoreLoopState restores that state, before the loop's sessions are restored and the service is started. It is called more
-	// than once for w if there are fewer loops now. It reports false if kept comes from another type of service.
+	// RestoreLoopState restores that state, before the loop's sessions are restored and the service is started. It is
+	// called more than once for w if there are fewer loops now. It reports false if kept comes from another type of
+	// service.
 	RestoreLoopState(w *session.Worker, saved any, p session.Passage) bool
 }
 

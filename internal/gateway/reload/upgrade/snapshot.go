@@ -32,7 +32,8 @@ type Snapshot struct {
 type Summary struct {
 	Config  conf.Files // Config has the configuration files to load.
 	Sockets int        // Sockets is the number of inherited descriptors.
-	// FromOlder is set if the old program is release 1.6.0 or older, to which a failed upgrade may be unable to roll back.
+	// FromOlder is set if the old program is release 1.6.0 or older, to which a failed upgrade may be unable to roll
+	// back.
 	FromOlder bool
 
 	listeners []inherit.Kept
@@ -57,8 +58,8 @@ const (
 // RestoreBytes estimates how much restoring the state allocates, without the data that is queued for slow peers.
 func (s Summary) RestoreBytes() int64 { return restoreBase + restorePerSocket*int64(s.Sockets) }
 
-// Summarize reads the summary of an encoded snapshot. rolledBack means that the upgrade has failed and was rolled back, so
-// the previous configuration applies. release is this program's version, for error messages.
+// Summarize reads the summary of an encoded snapshot. rolledBack means that the upgrade has failed and was rolled back,
+// so the previous configuration applies. release is this program's version, for error messages.
 func Summarize(b []byte, rolledBack bool, release string) (Summary, error) {
 	s, err := readState(b, release)
 	if err != nil {
@@ -85,8 +86,8 @@ func readState(b []byte, release string) (*wire.State, error) {
 	return s, nil
 }
 
-// ReadSnapshot decodes a whole snapshot. It changes no socket, so the upgrade can still be rolled back if it fails. release is
-// this program's version, for error messages.
+// ReadSnapshot decodes a whole snapshot. It changes no socket, so the upgrade can still be rolled back if it fails.
+// release is this program's version, for error messages.
 func ReadSnapshot(b []byte, release string, p *panics.Catcher) (*Snapshot, error) {
 	read, err := readState(b, release)
 	if err != nil {
@@ -120,8 +121,8 @@ func TakeoverError(release, before string, why error) error {
 	return fmt.Errorf("release %s cannot take over from release %s: %w; drain the member, and restart it with the new binary", release, before, why)
 }
 
-// UnknownFiles returns the inherited descriptors that no decoded field refers to, such as those that a later release has
-// added. The caller closes them.
+// UnknownFiles returns the inherited descriptors that no decoded field refers to, such as those that a later release
+// has added. The caller closes them.
 func (s *Snapshot) UnknownFiles() []int {
 	var known fdSet
 	for _, d := range s.Doors {
@@ -142,7 +143,8 @@ func (s *Snapshot) UnknownFiles() []int {
 	return known.missing(s.Files)
 }
 
-// An fdSet is a set of file descriptors. It is a slice because a map would be slower, and clients wait while it is filled.
+// An fdSet is a set of file descriptors. It is a slice because a map would be slower, and clients wait while it is
+// filled.
 type fdSet []bool
 
 func (s *fdSet) add(files ...int) {

@@ -32,8 +32,8 @@ type LoopState struct {
 // batchSize is how many saved connections or sessions are written to the temporary file at once.
 const batchSize = 512
 
-// A lentRow holds the shared buffers in one connection's send queue. They are all saved in one table, so that a broadcast
-// message that is queued for many clients is stored only once.
+// A lentRow holds the shared buffers in one connection's send queue. They are all saved in one table, so that a
+// broadcast message that is queued for many clients is stored only once.
 type lentRow struct {
 	Stream int
 	Chunks []engine.KeptChunk

@@ -59,7 +59,8 @@ type Options struct {
 // header, encodes it, and calls exec, which replaces this process and must keep the given files open. If exec or an
 // earlier step fails, this process resumes, without the connections that it has closed because they could not be saved.
 //
-// Each step pauses more of the gateway than the one before, so that the slow work is done while clients are still served.
+// Each step pauses more of the gateway than the one before, so that the slow work is done while clients are still
+// served.
 func Run(ctx context.Context, g Generation, o Options, header *wire.State, exec func(state []byte, files []int) error) error {
 	u := newUpgrader(g, o)
 	u.version = o.Next.SnapshotVersion()
@@ -115,15 +116,16 @@ func newUpgrader(g Generation, o Options) *upgrader {
 // onFailure registers how to undo what a step has just done.
 func (u *upgrader) onFailure(undo func()) { u.undo = append(u.undo, undo) }
 
-// rollBack undoes the steps in reverse order: the loops run again before the listeners and operators that depend on them.
+// rollBack undoes the steps in reverse order: the loops run again before the listeners and operators that depend on
+// them.
 func (u *upgrader) rollBack() {
 	for _, undo := range u.undo {
 		defer undo()
 	}
 }
 
-// retireHeartbeats prepares a downgrade to a release that would forward client heartbeats to the backend of an http.proxy.
-// It makes the clients that send them reconnect.
+// retireHeartbeats prepares a downgrade to a release that would forward client heartbeats to the backend of an
+// http.proxy. It makes the clients that send them reconnect.
 func (u *upgrader) retireHeartbeats(ctx context.Context) error {
 	if u.version >= front.HeartbeatSnapshotVersion {
 		return nil
@@ -168,8 +170,8 @@ func (u *upgrader) prepareConnections(ctx context.Context) error {
 // IDs wrap around.
 func (u *upgrader) isUnchecked(id uint32) bool { return int32(id-u.lastChecked) > 0 }
 
-// pauseRequests holds new requests back. It is the last step at which a shutdown cancels the upgrade, so that requests in
-// flight get the shutdown's longer timeout.
+// pauseRequests holds new requests back. It is the last step at which a shutdown cancels the upgrade, so that requests
+// in flight get the shutdown's longer timeout.
 func (u *upgrader) pauseRequests(ctx context.Context) error {
 	u.onFailure(u.Management.Pause())
 	if u.servesGRPC() {
@@ -195,7 +197,8 @@ func (u *upgrader) holdClients() {
 	}
 }
 
-// pauseAccepts leaves new connections in the backlog, closes those that no snapshot can hold, and waits for TLS handshakes.
+// pauseAccepts leaves new connections in the backlog, closes those that no snapshot can hold, and waits for TLS
+// handshakes.
 func (u *upgrader) pauseAccepts(ctx context.Context) error {
 	u.holdClients()
 	u.findUnsavable(ctx, u.unsavable, u.isUnchecked)
@@ -244,8 +247,8 @@ func (u *upgrader) pauseLoops(ctx context.Context) error {
 	return nil
 }
 
-// encodeSnapshot adds the state that kept changing until the loops were paused, and encodes the snapshot. It also returns
-// the files that are still close-on-exec.
+// encodeSnapshot adds the state that kept changing until the loops were paused, and encodes the snapshot. It also
+// returns the files that are still close-on-exec.
 func (u *upgrader) encodeSnapshot() (encoded []byte, closeOnExec []int, err error) {
 	s := u.state.State
 	s.LastID = session.LastID()

@@ -106,8 +106,8 @@ type background struct {
 	Closed    []api.ClosedSession
 }
 
-// keptCounts holds the counters that the Command Center shows, and the state of rate limits. Counters that only Prometheus
-// reads are in [admin.Kept].
+// keptCounts holds the counters that the Command Center shows, and the state of rate limits. Counters that only
+// Prometheus reads are in [admin.Kept].
 type keptCounts struct {
 	Requests   []session.KeptTally // Only releases up to 1.2.0 write Requests.
 	Refusals   []refusals.Kept
@@ -181,8 +181,8 @@ type keptRealm struct {
 	same       bool
 }
 
-// Equal reports whether both realms have the same login modules and users. It caches the result, because many services may
-// share a realm.
+// Equal reports whether both realms have the same login modules and users. It caches the result, because many services
+// may share a realm.
 func (k *keptRealm) Equal(o *keptRealm) bool {
 	if k == nil || o == nil {
 		return false
