@@ -63,7 +63,8 @@ type nameDecl struct {
 	options settings
 }
 
-// resolveReversed adds a service's reversed accepts and connects to their tunnel endpoints.
+// resolveReversed registers each of a service's <accept> and <connect> URIs that uses a reverse tunnel with that
+// tunnel's endpoint.
 func (l *loader) resolveReversed(n *node, s *Service) {
 	l.addReversed(n, s, l.acceptSettings(n), s.AcceptOptions.Transports, acceptURIs(s))
 	l.addReversed(n, s, l.connectSettings(n), s.ConnectOptions.Transports, s.Connects)

@@ -42,7 +42,7 @@ func (w *Worker) LastRequest() (*target, *session.Request) {
 	return w.request.target, &w.request.Request
 }
 
-// These are the names under which [DryRun.Checked] reports the two authentication rules.
+// [DryRun.Checked] reports the login check and the forward authentication check under these names.
 const (
 	RuleLogin       = "login"
 	RuleForwardAuth = "forward-auth"

@@ -12,7 +12,7 @@ import (
 	"github.com/kzfast/kzfast/internal/pacing"
 )
 
-// OuterOptions configure a rendezvous at which this gateway listens.
+// OuterOptions configure an endpoint at which this gateway accepts reverse tunnels from inner gateways.
 type OuterOptions struct {
 	Self       Gateway
 	URI        string // the rendezvous URI, for logs

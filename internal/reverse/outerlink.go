@@ -103,7 +103,7 @@ func (k *outerLink) handleFrame(f frame) error {
 	return nil
 }
 
-// hasOthers reports whether another inner gateway can serve the clients of a name.
+// hasOthers reports whether another inner gateway can serve the clients of the tunneled service n.
 func (k *outerLink) hasOthers(n *OuterName) bool {
 	q := &k.shard.queues[n.index]
 	return len(q.idle) > 0 || slices.ContainsFunc(n.Alternatives, (*OuterName).HasTunnel) ||

@@ -87,9 +87,9 @@ func (d DroppedProbe) Error() string { return d.Err.Error() }
 // Unwrap returns the underlying connection error.
 func (d DroppedProbe) Unwrap() error { return d.Err }
 
-// toleratesProbe reports whether e stays in rotation although its probe has failed with err. That is the case if err is
-// a [DroppedProbe] and e is the last usable endpoint. Otherwise clients with Request.HealthyOnly would time out waiting
-// for a running backend whose probes never pass.
+// toleratesProbe reports whether e stays in rotation although its health check has failed with err. It does if the
+// server has dropped the check's connection ([DroppedProbe]) and no other endpoint is usable. Such a server is running,
+// and clients that accept only healthy endpoints would otherwise time out waiting for it.
 func (p *Pool) toleratesProbe(e *Endpoint, err error) bool {
 	_, isDropped := errors.AsType[DroppedProbe](err)
 	return isDropped && !e.hasOther(p.Endpoints(), takesClients)

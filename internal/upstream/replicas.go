@@ -16,12 +16,12 @@ func (b *Backend) Addresses() (current, retired []*Endpoint) {
 	return s.endpoints, s.retired
 }
 
-// Replicas returns the endpoints that count as separate servers, each with its own alarms and log lines. It returns nil
-// if the backend is a single server. The caller must not change the slice.
+// Replicas returns the backend's addresses if it has several servers, so that each gets its own alarms and log lines.
+// It returns nil if the backend is a single server. The caller must not change the slice.
 //
-// A name with both IPv4 and IPv6 addresses often works in only one family: the servers do not listen on the other, or
-// this host has no route for it. So a family counts only once one of its addresses has worked, and localhost is always
-// a single server.
+// A host name with both IPv4 and IPv6 addresses often works in only one IP family: the servers do not listen on the
+// other, or this host has no route for it. So the addresses of a family are included only once one of them has worked,
+// and localhost is always a single server.
 func (b *Backend) Replicas() []*Endpoint {
 	if b.pool == nil {
 		return nil

@@ -32,9 +32,9 @@ const (
 	firstDivisor = 8 // the first round closes an eighth of the surplus
 	minMissing   = 4 // fewer missing clients may have left by chance, or have been counted twice during a move
 
-	// Among n members, a load balancer that ignores load needs n closes on average to move one client. Each close adds
-	// 1 to an attempt's debt, and each moved client subtracts 3n. The attempt ends at a debt of 10n, which bad luck
-	// alone rarely reaches.
+	// These limit the clients that rebalancing closes in vain. Among n members, a load balancer that ignores load needs
+	// n closes on average to move one client. So rebalancing keeps a score: each close adds 1, and each client that has
+	// moved subtracts creditPerMove*n. It gives up at maxDebt*n, which bad luck alone rarely reaches.
 	creditPerMove = 3
 	maxDebt       = 10
 )

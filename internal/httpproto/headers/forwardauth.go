@@ -67,8 +67,9 @@ func describesRequest(name []byte) bool {
 	return ResemblesForwarding(name) || Alike(name, nameRealIP) || len(name) >= len(original) && Alike(name[:len(original)], original)
 }
 
-// isForOriginServer reports whether the field is about the requested resource or the gateway's own protocols. A
-// precondition could turn the 200 of an authentication server into 304 or 412.
+// isForOriginServer reports whether a request header must be withheld from an authentication server, because it
+// concerns the requested resource or is one of the gateway's own Kz- headers. A precondition such as If-None-Match, for
+// example, could turn that server's 200 into 304 or 412.
 func isForOriginServer(name []byte) bool {
 	return http1.IsOneOf(name, "Host", "Expect", "Range") || http1.HasPrefix(name, "If-") || http1.HasPrefix(name, "Kz-")
 }

@@ -32,7 +32,8 @@ func StrippedPrefix(accept, connect string) string {
 // NeedsSource reports whether e adds fields that depend on a [Source].
 func (e *Edit) NeedsSource() bool { return e != nil && (e.ClientIP != "" || e.Prefix != "") }
 
-// IsSource reports whether name is the field that e.ClientIP or e.Prefix names.
+// IsSource reports whether name is one of the two configured header names that carry the client's address (e.ClientIP)
+// and the path prefix (e.Prefix).
 func (e *Edit) IsSource(name []byte) bool { return Alike(name, e.ClientIP) || Alike(name, e.Prefix) }
 
 // TrustsSender reports whether the sender of s may set the fields e.ClientIP and e.Prefix itself.

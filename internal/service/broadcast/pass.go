@@ -105,7 +105,8 @@ func (h *hub) retainPass() uint64 {
 	return h.pass.first
 }
 
-// continues reports whether p and the parcel before it can be sent as one burst.
+// continues reports whether the messages of p directly follow those of before in the feed, so that both can be sent
+// together.
 func (p *parcel) continues(before *parcel) bool {
 	if p.Positions == nil || before.Positions == nil {
 		return p.Positions == before.Positions

@@ -18,7 +18,8 @@ type Session interface {
 	Verify(r *Request, user string) Result
 
 	common() *core
-	// isReading reports whether the client of a closing session is still receiving the messages before the end.
+	// isReading reports whether the client of a closing session is still receiving the messages that were queued before
+	// the close.
 	isReading() bool
 	// discard ends the session and forgets it at once, because its grace period is over or its memory is needed.
 	discard(why session.End)
