@@ -161,7 +161,7 @@ func proxyTornado(t *testing.T, program string) (m *harness.Member, handshakes f
 	r := harness.NewRig(t, 1)
 	ip, port := r.Network+".240", harness.Itoa(harness.FreePort())
 	env := []string{"PYTHONPATH=" + packages, "PYTHONDONTWRITEBYTECODE=1"}
-	tornado := harness.Start(t, r.Dir, "tornado", env, "python3", harness.LibraryFile(t, "python", "tornado_server.py"), ip, port)
+	tornado := harness.Start(t, r.Dir, "tornado", env, "python3", harness.Absolute(t, "python/tornado_server.py"), ip, port)
 	tornado.WaitFor("listening", 0, harness.Patience)
 	r.Members[0].Program = program
 	m = r.Run(0, harness.Svc("app", "proxy", "ws", "/", "<connect>ws://"+ip+":"+port+"/</connect>", forwarding))
