@@ -76,7 +76,8 @@ func (o order) cases(first *site) (cases []*orderCase) {
 			if loser != winner {
 				c.title, c.violations = c.title+"-and-"+string(loser.violation), append(c.violations, loser.violation)
 			}
-			if o.closesWhenFull && c.has(memberFull) && !strings.HasSuffix(c.want, " closes") {
+			closes := c.has(memberDraining) || o.closesWhenFull && c.has(memberFull)
+			if closes && !strings.HasSuffix(c.want, " closes") {
 				c.want += " closes"
 			}
 			if o.http2 { // only the stream ends
@@ -123,8 +124,12 @@ func (c *orderCase) check(t *testing.T) {
 	if c.has(wrongLogin) {
 		id.user = stranger
 	}
-	if got := describe(c.connect(id, c.spoil)); got != c.want {
-		t.Errorf("got %q, want %q", got, c.want)
+	got, want := describe(c.connect(id, c.spoil)), c.want
+	if c.has(memberDraining) && c.carrier == emulatedWebSocket { // it stays open on a loop that has emulated WebSockets
+		got, want = strings.TrimSuffix(got, " closes"), strings.TrimSuffix(want, " closes")
+	}
+	if got != want {
+		t.Errorf("got %q, want %q", got, want)
 	}
 }
 
