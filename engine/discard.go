@@ -74,7 +74,7 @@ func (t *TLS) discardRecords(p []byte) {
 	if err == nil && len(rest) > 0 {
 		t.part = l.keepPart(rest)
 	}
-	if len(data) > 0 || err != nil && err != io.EOF {
+	if len(data) > 0 || err != nil && !errors.Is(err, io.EOF) {
 		t.c.refuse(data)
 	}
 }
@@ -95,7 +95,7 @@ func (t *TLS) discardWithLibrary(p []byte) {
 		}
 	}
 	t.lib.in, t.lib.lent = nil, false // crypto/tls has copied what it still needs
-	if err != nil && err != io.EOF && !errors.As(err, new(wouldBlock)) {
+	if err != nil && !errors.Is(err, io.EOF) && !errors.As(err, new(wouldBlock)) {
 		t.c.refuse(nil)
 	}
 }

@@ -11,8 +11,13 @@ func MayHaveKey(file, password string) (bool, error) {
 	}
 	switch format(data) {
 	case "JKS", "JCEKS", "PKCS12":
-		c, err := read(data, nil, password)
-		return err != nil || c.locked || len(c.pairs) > 0, nil
+		return storeMayHaveKey(data, password), nil
 	}
 	return bytes.Contains(ascii(data), []byte("PRIVATE KEY")), nil
+}
+
+// storeMayHaveKey reports whether a key store has a private key, or cannot be read.
+func storeMayHaveKey(data []byte, password string) bool {
+	c, err := read(data, nil, password)
+	return err != nil || c.locked || len(c.pairs) > 0
 }
