@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"net/http"
 	"net/http/httptest"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"syscall"
@@ -61,21 +60,21 @@ func LoginStorm(t *testing.T, clients int, shared string, programs ...string) (w
 // Shared logins count from that moment, and on a busy machine any number of clients can get ahead of it.
 func LoginFailover(t *testing.T, clients int, shared string, programs ...string) (w harness.Storm, asked int64) {
 	return loginStorm(t, clients, shared, programs, func(victim *harness.Member) {
-		victim.Signal(syscall.SIGKILL)
+		before := make(map[*harness.Member]int)
 		for _, m := range victim.F.But(victim) {
-			harness.Eventually(t, harness.Patience, func() bool { return !isLinked(m, victim) }, "%s does not lose its link", m.Name)
+			before[m] = memberLosses(t, m)
 		}
-		time.Sleep(200 * time.Millisecond) // the cluster's event follows the gauge
+		victim.Signal(syscall.SIGKILL)
+		for m, losses := range before {
+			harness.Eventually(t, harness.Patience, func() bool { return memberLosses(t, m) > losses }, "%s does not lose its link", m.Name)
+		}
 	})
 }
 
-func isLinked(m, peer *harness.Member) bool {
-	for series, up := range m.Samples() {
-		if strings.HasPrefix(series, "gateway_cluster_mesh_link_up") && strings.Contains(series, peer.IP+":") {
-			return up > 0
-		}
-	}
-	return false
+// memberLosses returns how often m has lost another member or the link to it. A member records such an event in the
+// same step in which it starts to accept the other's logins, whereas its metrics can show the loss earlier.
+func memberLosses(t *testing.T, m *harness.Member) int {
+	return m.Events(t, "cluster.link_down") + m.Events(t, "cluster.member_down")
 }
 
 func loginStorm(t *testing.T, clients int, shared string, programs []string, kill func(*harness.Member)) (w harness.Storm, asked int64) {
