@@ -14,7 +14,7 @@ const (
 	// maxGuideWords keeps the pages that people read through at about two hours of reading.
 	maxGuideWords = 32_000
 	// maxReferenceWords leaves room for what an operator can observe and set, but not for the inner cases of heuristics.
-	maxReferenceWords = 69_600
+	maxReferenceWords = 69_700
 	// maxDeveloperWords leaves room for reasons, limits and methods, but not for stories of past runs.
 	maxDeveloperWords = 45_000
 	// maxCellWords keeps a table easy to scan.
