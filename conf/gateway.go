@@ -9,6 +9,7 @@ import (
 type Gateway struct {
 	DrainTimeout       time.Duration `conf:"kz:drain.timeout"`
 	DrainFinishes      bool          `conf:"kz:drain.mode"`
+	DrainKeepsPorts    bool          `conf:"kz:drain.ports"`
 	DrainCloseCode     int           `conf:"kz:drain.close.code"`
 	DrainLinger        time.Duration `conf:"kz:drain.linger"`
 	DrainLingerAlone   time.Duration `conf:"kz:drain.linger,except"`
@@ -50,6 +51,7 @@ var gatewayBlock = blockOf("kz:gateway",
 	row("kz:drain.failure.threshold", Integer, "0", "Failed readiness checks after which a load balancer removes the member. Unless `kz:drain.linger` is set, the [linger](draining.md#the-linger) covers that many checks at the observed interval. With 0, the linger follows the checks only for `kzfast drain` in the mode `finish`, and then covers three of them").within(0, 100).since(Defaults15, "3", always),
 	row("kz:drain.timeout", Interval, "30 s", "Grace period of a shutdown. WebSockets are closed gradually during its first half, and requests still open at its end are aborted"),
 	oneOf("kz:drain.mode", "gradual", "How `kzfast drain` ends sessions: `gradual` starts at once, and `finish` lets them run until shortly before the deadline. A shutdown is always gradual", means("gradual", false), means("finish", true)).since(Defaults14, "finish", always),
+	oneOf("kz:drain.ports", "close", "Whether a shutdown closes [the ports of TCP and WebSockets](draining.md#in-a-shutdown) before the others", means("close", false), means("keep", true)),
 	row("kz:drain.close.code", Integer, "1001", "Close code for WebSockets that a drain closes").within(1000, 4999),
 	row("kz:loops", Integer, "0", "Number of event loops").unset("one per CPU").within(0, 256).needs(NewProcess),
 	row("kz:handshake.timeout", Interval, "5 s", "Timeout for the request headers, from their first byte. If set, it also replaces `http.keepalive.timeout` for the first byte of a connection").zeroIsDefault(),

@@ -40,6 +40,9 @@ func (r *run) memberConfig(i int, clusterKey string) string {
 		"kz:probe.listen", hostPort(m.IP, ports.probe),
 		"kz:drain.timeout", fmt.Sprintf("%d ms", drainTimeout.Milliseconds()),
 	)
+	if r.contender.isWorkingTree() {
+		settings += r.deployment.newSettings
+	}
 	parts = append(parts, harness.Elements("kz:gateway", settings+r.contender.settings))
 	return `<gateway-config xmlns:kz="urn:kzfast:config:1" kz:defaults="1.5">` + "\n" + strings.Join(parts, "\n") + "\n</gateway-config>\n"
 }

@@ -20,6 +20,7 @@ type deployment struct {
 	affinity    string // of that balancer; empty for the default
 	socketsVia  socketService
 	upstream    upstream
+	newSettings string // children of kz:gateway that only the working tree gets
 }
 
 var (

@@ -68,7 +68,7 @@ func gatewayStories() (stories []story) {
 	withBrowser := gatewayStory(behindTCPChecks, rolling, chattyStream)
 	withBrowser.name += ".chromium"
 	withBrowser.crowd = append(slices.Clone(ordinaryCrowd), chromiumUser)
-	return append(stories, gatewayStory(behindTCPChecks, sigterm, databaseStream), markedDownStory(), withBrowser)
+	return append(stories, gatewayStory(behindTCPChecks, sigterm, databaseStream), markedDownStory(), keptPortsStory(), withBrowser)
 }
 
 func gatewayStory(d deployment, o gatewayOperation, s stream) story {

@@ -22,18 +22,31 @@ var (
 func markedDownStory() story {
 	s := gatewayStory(behindTCPChecks, sigterm, databaseStream)
 	s.name += ".shutdown-sessions"
-	s.operate, s.controls = stopBehindShutdownSessions, nil
+	s.operate = func(r *run) { stopBehindShutdownSessions(r, r.suite.ports.stream) }
+	s.controls = nil
 	s.goals = append(s.goals, atMost(cutTransfers, 0), noWorseThan(release170, failedNeighbors))
 	s.faultsOf180 = []measure{failedNeighbors}
 	return s
 }
 
+// keptPortsStory is like markedDownStory, but the checks go to the port of another service, which must stay open for
+// the transfer to survive.
+func keptPortsStory() story {
+	s := gatewayStory(behindTCPChecks, sigterm, databaseStream)
+	s.name += ".kept-ports"
+	s.deployment.newSettings = harness.Elements("kz:drain.ports", "keep")
+	s.operate = func(r *run) { stopBehindShutdownSessions(r, r.suite.ports.sockets) }
+	s.goals, s.controls, s.faultsOf180 = []goal{atMost(cutTransfers, 0)}, nil, nil
+	return s
+}
+
 // stopBehindShutdownSessions stops the first gateway during a transfer of five seconds, while new clients arrive at the
-// same port.
-func stopBehindShutdownSessions(r *run) {
+// same port. The load balancer's health checks go to checkedPort.
+func stopBehindShutdownSessions(r *run, checkedPort int) {
 	const neighbors, neighborInterval = 20, 200 * time.Millisecond
 	ip, port := r.ip(99), r.suite.ports.stream
-	lines := []string{"balance roundrobin", "default-server check inter 1s fall 2 on-marked-down shutdown-sessions"}
+	check := fmt.Sprintf("default-server check port %d inter 1s fall 2 on-marked-down shutdown-sessions", checkedPort)
+	lines := []string{"balance roundrobin", check}
 	for _, m := range r.rig.Members {
 		lines = append(lines, fmt.Sprintf("server %s %s", m.Name, hostPort(m.IP, port)))
 	}

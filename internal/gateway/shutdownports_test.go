@@ -173,6 +173,22 @@ func TestShutdownServesAPortUntilItsEarlierTransfersEnd(t *testing.T) {
 	eventually(t, "the late transfer ends", func() bool { return h.Sessions() == 0 })
 }
 
+func TestShutdownKeepsAllPortsOnRequest(t *testing.T) {
+	t.Parallel()
+	other, sockets := localAddr(t), localAddr(t)
+	h := startHeldGateway(t, "<kz:gateway><kz:drain.ports>keep</kz:drain.ports></kz:gateway>"+
+		echoAt("other", "tcp://"+other, "")+echoAt("sockets", "ws://"+sockets+"/", ""))
+	h.beginShutdown()
+	for _, addr := range []string{h.feed, other} {
+		if c, _ := dialRaw(t, addr); isEchoed(c) {
+			t.Errorf("%s serves a new client, whom the end of the shutdown would cut", addr)
+		}
+	}
+	if response := get(t, sockets, "/", sockets, upgradeHeaders...); response.StatusCode != http.StatusServiceUnavailable {
+		t.Errorf("a WebSocket gets %s, want 503", response.Status)
+	}
+}
+
 func TestShutdownKeepsAPortWhileItHasEmulatedClients(t *testing.T) {
 	t.Parallel()
 	at, other := localAddr(t), localAddr(t)

@@ -89,7 +89,7 @@ func (d *Drainer) Shutdown(ctx context.Context, progress *report.Bulletin) {
 	linger, timeout := d.ShutdownLinger(drained)
 	// Closing the ports is needed only if no load balancer polls readiness, and so none would notice the drain.
 	onlyRefusalHelps := d.LetsCallsFinish() && !g.Members.Own.Probes.IsPolled()
-	ports := &portCloser{d: d, lingerEnd: time.Now().Add(linger), timeout: timeout}
+	ports := &portCloser{d: d, keepsPorts: g.Config.Gateway.DrainKeepsPorts, lingerEnd: time.Now().Add(linger), timeout: timeout}
 	if d.target.IsRefusing() { // A manual drain already refuses sessions, but may have left ports open.
 		ports.closeUnneeded(ctx)
 	}

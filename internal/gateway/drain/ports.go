@@ -25,10 +25,11 @@ func (d *Drainer) clientPorts() accept.ClientPorts {
 // balancer goes on sending clients, the service goes on serving them. They never prolong the shutdown: those that are
 // left when the earlier transfers end are reset.
 type portCloser struct {
-	d         *Drainer
-	lingerEnd time.Time
-	timeout   time.Duration // timeout is the time from lingerEnd to the deadline.
-	serving   atomic.Pointer[session.RouteSet]
+	d          *Drainer
+	keepsPorts bool
+	lingerEnd  time.Time
+	timeout    time.Duration // timeout is the time from lingerEnd to the deadline.
+	serving    atomic.Pointer[session.RouteSet]
 }
 
 // servingRoutes returns the routes that still admit clients because of a transfer. It is safe for any goroutine.
@@ -46,8 +47,11 @@ func (p *portCloser) isNewcomer(c session.Session) bool {
 }
 
 // closeUnneeded closes the ports that no session needs, and gives the clients that have just connected to them a moment
-// to be served. It reports whether it has spared a port.
+// to be served. It reports whether it has spared a port. With kz:drain.ports set to keep, it does nothing.
 func (p *portCloser) closeUnneeded(ctx context.Context) (hasSpared bool) {
+	if p.keepsPorts {
+		return false
+	}
 	d, transfers := p.d, p.servicesWithTransfers(ctx)
 	reconnecting, err := session.RoutesWithReconnectingClients(ctx, d.target.Workers())
 	closed, spared := d.clientPorts().Retire(func(r *session.Route) bool {
