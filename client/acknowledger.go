@@ -91,11 +91,15 @@ func (s *stream) notify(ctx context.Context, what string, isRetry bool) (status 
 }
 
 // release tells the gateway that the stream is over. Otherwise the gateway would hold a complete body, or keep the
-// backend request running, for the grace period. A failure costs no more than that, so errors are ignored.
+// backend request running, for the grace period. A failure costs no more than that, so errors are not reported.
 func (s *stream) release() {
 	switch {
 	case !s.isComplete.Load():
-		_, _, _ = s.notify(context.Background(), "cancel", false)
+		// Try twice, because the end of the stream also cancels an acknowledgement in flight. If its response has just
+		// arrived, net/http may close a connection that it has already given to this request, and does not retry.
+		if _, _, err := s.notify(context.Background(), "cancel", false); err != nil {
+			_, _, _ = s.notify(context.Background(), "cancel", true)
+		}
 	case s.acks.step > 0 && s.offset.Load() > smallBody:
 		_, _, _ = s.notify(context.Background(), "ack end", false)
 	}

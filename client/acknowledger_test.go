@@ -1,9 +1,11 @@
 package client
 
 import (
+	"context"
 	"io"
 	"net/http"
 	"net/http/httptest"
+	"net/http/httptrace"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -68,5 +70,65 @@ func TestFailedAcknowledgementsCostNoWorkingConnection(t *testing.T) {
 				}
 			})
 		})
+	}
+}
+
+// A lateCanceler makes net/http cancel the first acknowledgement just after the next request has taken its connection.
+type lateCanceler struct {
+	next      http.RoundTripper
+	endStream func() // called when the connection is idle, but the acknowledgement has not got its response yet
+
+	ackContext context.Context
+	cancelAck  context.CancelFunc
+	ackDone    chan struct{}
+}
+
+func (c *lateCanceler) RoundTrip(req *http.Request) (*http.Response, error) {
+	ctx, trace := req.Context(), new(httptrace.ClientTrace)
+	switch req.Header.Get(sessionHeader) {
+	case "SECRET ack 0":
+		defer close(c.ackDone)
+		ctx, trace.PutIdleConn = c.ackContext, func(error) {
+			c.endStream()
+			<-c.ackDone
+		}
+	case "SECRET cancel":
+		trace.GotConn = func(httptrace.GotConnInfo) {
+			c.cancelAck()
+			<-c.ackDone
+		}
+	}
+	return c.next.RoundTrip(req.WithContext(httptrace.WithClientTrace(ctx, trace)))
+}
+
+func TestCancellationArrivesAlthoughAnAcknowledgementClosesItsConnection(t *testing.T) {
+	canceled := make(chan struct{}, 2)
+	gateway := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		switch r.Header.Get(sessionHeader) {
+		case "stream":
+			w.Header().Set(sessionHeader, "ID SECRET 30000")
+			w.Header().Set(ackHeader, "1000")
+			w.(http.Flusher).Flush()
+			<-r.Context().Done()
+			return
+		case "SECRET cancel":
+			canceled <- struct{}{}
+		}
+		w.WriteHeader(http.StatusNoContent)
+	}))
+	defer gateway.Close()
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	base := &lateCanceler{next: gateway.Client().Transport, endStream: cancel, ackDone: make(chan struct{})}
+	base.ackContext, base.cancelAck = context.WithCancel(t.Context())
+	res, err := (&Transport{Base: base}).RoundTrip(httptest.NewRequestWithContext(ctx, http.MethodGet, gateway.URL, nil))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer res.Body.Close()
+	select {
+	case <-canceled:
+	case <-time.After(10 * time.Second):
+		t.Error("the gateway has received no cancellation")
 	}
 }

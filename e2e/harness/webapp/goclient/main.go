@@ -14,6 +14,7 @@ import (
 	"net/netip"
 	"os"
 	"strconv"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -125,7 +126,7 @@ func (p *program) fetch(ctx context.Context, url string) error {
 	if err != nil {
 		return err
 	}
-	base := headerAdder{p, &http.Transport{DialContext: p.dial, ForceAttemptHTTP2: true}}
+	base := headerAdder{p, ackProtector{&http.Transport{DialContext: p.dial, ForceAttemptHTTP2: true}}}
 	response, err := (&client.Transport{Base: base, Silence: patience}).RoundTrip(request)
 	if err != nil {
 		return err
@@ -159,6 +160,26 @@ func (a headerAdder) RoundTrip(r *http.Request) (*http.Response, error) {
 	r = r.Clone(r.Context())
 	a.p.addHeader(r.Header)
 	return a.next.RoundTrip(r)
+}
+
+// An ackProtector lets an acknowledgement finish after its stream has ended. To cancel it, net/http may close a connection
+// that already carries the stream's cancellation, which releases up to 1.8.0 send only once.
+//
+// It also logs the requests that fail, because the library does not report them.
+type ackProtector struct{ next http.RoundTripper }
+
+func (a ackProtector) RoundTrip(r *http.Request) (*http.Response, error) {
+	_, command, _ := strings.Cut(r.Header.Get("Kz-Session"), " ")
+	if strings.HasPrefix(command, "ack ") {
+		r = r.WithContext(context.WithoutCancel(r.Context()))
+	}
+	response, err := a.next.RoundTrip(r)
+	if err != nil {
+		log.Printf("%s %q: %v", r.URL.Path, command, err)
+	} else if response.StatusCode >= http.StatusBadRequest {
+		log.Printf("%s %q: %s", r.URL.Path, command, response.Status)
+	}
+	return response, err
 }
 
 // describe names the end of a response by what a program can test for.
