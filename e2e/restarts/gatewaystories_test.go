@@ -68,7 +68,8 @@ func gatewayStories() (stories []story) {
 	withBrowser := gatewayStory(behindTCPChecks, rolling, chattyStream)
 	withBrowser.name += ".chromium"
 	withBrowser.crowd = append(slices.Clone(ordinaryCrowd), chromiumUser)
-	return append(stories, gatewayStory(behindTCPChecks, sigterm, databaseStream), markedDownStory(), keptPortsStory(), withBrowser)
+	stories = append(stories, markedDownStory(), keptPortsStory())
+	return append(stories, gatewayStory(behindTCPChecks, sigterm, databaseStream), protocolCheckStory(), lateDownloadStory(), withBrowser)
 }
 
 func gatewayStory(d deployment, o gatewayOperation, s stream) story {

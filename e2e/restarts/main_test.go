@@ -33,7 +33,7 @@ type suite struct {
 }
 
 // ports are the same in all runs, each of which has its own loopback network.
-type ports struct{ pages, sockets, tcp, stream, probe int }
+type ports struct{ pages, sockets, tcp, stream, downloads, probe int }
 
 func newSuite(t *testing.T) *suite {
 	harness.Installed(t, "haproxy", "haproxy")
@@ -44,8 +44,9 @@ func newSuite(t *testing.T) *suite {
 	for _, c := range []contender{workingTree, latestRelease, release180, release170} {
 		c.program(t)
 	}
+	free := harness.FreePort
 	return &suite{
-		ports:   ports{harness.FreePort(), harness.FreePort(), harness.FreePort(), harness.FreePort(), harness.FreePort()},
+		ports:   ports{free(), free(), free(), free(), free(), free()},
 		brokers: startBrokers(t),
 		slots:   make(chan struct{}, *width),
 		turns:   time.Tick(250 * time.Millisecond),

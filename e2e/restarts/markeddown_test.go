@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os/exec"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/kzfast/kzfast/e2e/harness"
@@ -18,45 +19,83 @@ var (
 	failedNeighbors = measure{"failed clients of that port", 2, 0.1}
 )
 
-// markedDownStory has a load balancer that kills the sessions of a gateway as soon as its TCP checks fail.
+// markedDownStory has a load balancer that kills the sessions of a gateway as soon as its TCP checks fail. A transfer
+// survives only if the port stays open, and so only at the expense of the new clients.
 func markedDownStory() story {
 	s := gatewayStory(behindTCPChecks, sigterm, databaseStream)
 	s.name += ".shutdown-sessions"
-	s.operate = func(r *run) { stopBehindShutdownSessions(r, r.suite.ports.stream) }
+	s.operate = stopBehindShutdownSessions
 	s.controls = nil
-	s.goals = append(s.goals, atMost(cutTransfers, 0), noWorseThan(release170, failedNeighbors))
+	s.goals = append(s.goals, noWorseThan(release170, cutTransfers), noWorseThan(release170, failedNeighbors))
+	s.prices = []price{{cutTransfers, release180, "1.8.0 passes the checks while it drops every new client"}}
 	s.faultsOf180 = []measure{failedNeighbors}
 	return s
 }
 
-// keptPortsStory is like markedDownStory, but the checks go to the port of another service, which must stay open for
-// the transfer to survive.
+// keptPortsStory is like markedDownStory, but the operator has chosen to keep the transfer.
 func keptPortsStory() story {
 	s := gatewayStory(behindTCPChecks, sigterm, databaseStream)
 	s.name += ".kept-ports"
 	s.deployment.newSettings = harness.Elements("kz:drain.ports", "keep")
-	s.operate = func(r *run) { stopBehindShutdownSessions(r, r.suite.ports.sockets) }
+	s.operate = stopBehindShutdownSessions
 	s.goals, s.controls, s.faultsOf180 = []goal{atMost(cutTransfers, 0)}, nil, nil
 	return s
 }
 
-// stopBehindShutdownSessions stops the first gateway during a transfer of five seconds, while new clients arrive at the
-// same port. The load balancer's health checks go to checkedPort.
-func stopBehindShutdownSessions(r *run, checkedPort int) {
-	const neighbors, neighborInterval = 20, 200 * time.Millisecond
-	ip, port := r.ip(99), r.suite.ports.stream
-	check := fmt.Sprintf("default-server check port %d inter 1s fall 2 on-marked-down shutdown-sessions", checkedPort)
-	lines := []string{"balance roundrobin", check}
+// startBalancer starts a further HAProxy for a port of the gateways, and returns its address. options are lines of its
+// configuration.
+func (r *run) startBalancer(port int, options ...string) string {
+	ip := r.ip(99)
+	lines := append([]string{"balance roundrobin"}, options...)
 	for _, m := range r.rig.Members {
-		lines = append(lines, fmt.Sprintf("server %s %s", m.Name, hostPort(m.IP, port)))
+		lines = append(lines, fmt.Sprintf("server %s %s check inter 1s fall 2", m.Name, hostPort(m.IP, port)))
 	}
 	r.newHAProxy("stream-balancer", ip, listen("stream", "tcp", hostPort(ip, port), lines...)).start()
+	return hostPort(ip, port)
+}
+
+// protocolCheckStory has a load balancer whose health checks speak Redis. If a stopping gateway passed them, it would
+// get clients whose commands outlast it.
+func protocolCheckStory() story {
+	s := gatewayStory(behindTCPChecks, sigterm, databaseStream)
+	s.name += ".redis-check"
+	s.operate = stopBehindRedisChecks
+	s.controls = nil
+	s.goals = append(s.goals, atMost(failedNeighbors, 0))
+	return s
+}
+
+func stopBehindRedisChecks(r *run) {
+	addr := r.startBalancer(r.suite.ports.stream, "option redis-check")
+	ctx, cancel := context.WithTimeout(r.ctx, harness.Patience)
+	defer cancel()
+	program := harness.Installed(r.t, "redis-cli", "redis-tools")
+	var failures atomic.Int64
+	var clients sync.WaitGroup
+	for range 8 {
+		clients.Go(func() {
+			r.pause(drainTimeout / 2) // The checks have noticed the stop by then.
+			if exec.CommandContext(ctx, program, to(addr, "blpop", "nothing", "6")...).Run() != nil {
+				failures.Add(1)
+			}
+		})
+	}
+	sigterm.operate(r)
+	clients.Wait()
+	r.record(failedNeighbors, float64(failures.Load()))
+}
+
+// stopBehindShutdownSessions stops the first gateway during a transfer of five seconds, while new clients arrive at the
+// same port.
+func stopBehindShutdownSessions(r *run) {
+	const neighbors, neighborInterval = 20, 200 * time.Millisecond
+	addr := r.startBalancer(r.suite.ports.stream, "default-server on-marked-down shutdown-sessions")
 
 	ctx, cancel := context.WithTimeout(r.ctx, harness.Patience)
 	defer cancel()
 	program := harness.Installed(r.t, "redis-cli", "redis-tools")
 	redis := func(args ...string) *exec.Cmd {
-		return exec.CommandContext(ctx, program, to(hostPort(ip, port), args...)...)
+		return exec.CommandContext(ctx, program, to(addr, args...)...)
 	}
 	var output sink
 	transfer := redis("-r", "50", "-i", "0.1", "eval", "return string.rep('x', 100000)", "0")

@@ -27,7 +27,7 @@ const (
 )
 
 // brokers are the servers of the streams of all runs. Each MQTT topic is named after its stream.
-type brokers struct{ mqtt, redis string }
+type brokers struct{ mqtt, redis, downloads string }
 
 func (b *brokers) addrOf(s stream) string {
 	if s == databaseStream {
@@ -41,7 +41,7 @@ const mosquittoConfig = "user root\nallow_anonymous true\nlistener %s %s\n"
 
 func startBrokers(t *testing.T) *brokers {
 	fleet := harness.NewFleet(t, harness.FleetSpec{})
-	b := &brokers{mqtt: fleet.BrokerAddr(202), redis: harness.RedisServer(t, fleet).Addrs["broker"]}
+	b := &brokers{mqtt: fleet.BrokerAddr(202), redis: harness.RedisServer(t, fleet).Addrs["broker"], downloads: startDownloadServer(t)}
 	page := strings.Repeat("x", 10_000)
 	harness.Output(t, exec.Command(harness.Installed(t, "redis-cli", "redis-tools"), to(b.redis, "set", "page", page)...))
 

@@ -180,11 +180,6 @@ func (s *shared) refuseNew(refuse bool) {
 	s.availability.Lock()
 	defer s.availability.Unlock()
 	s.refusing = refuse
-	s.applyRefusal()
-}
-
-// applyRefusal updates the routes and their metrics for a drain. s.availability must be held.
-func (s *shared) applyRefusal() {
 	l := s.current.Load().services
 	l.markRoutes()
 	for _, v := range l.list {
@@ -205,13 +200,6 @@ func (t drainTarget) OpenSessions() int          { return t.running().Sessions()
 func (t drainTarget) SetRefusing(refuse bool)    { t.refuseNew(refuse) }
 func (t drainTarget) SetPortsClosed(closed bool) { t.setPortsClosed(closed) }
 func (t drainTarget) ArePortsClosed() bool       { return t.portsClosed.Load() }
-
-func (t drainTarget) SetStillServing(routes session.RouteSet) {
-	t.availability.Lock()
-	defer t.availability.Unlock()
-	t.stillServing = routes
-	t.applyRefusal()
-}
 
 func (t drainTarget) IsRefusing() bool {
 	t.availability.Lock()
@@ -241,7 +229,7 @@ func (l *services) markRoutes() {
 	for _, s := range l.list {
 		s.unbind(s.withdrawn.Load())
 		for _, r := range s.routes {
-			r.Draining.Store(l.refusing && !l.stillServing[&r.Route])
+			r.Draining.Store(l.refusing)
 		}
 	}
 }

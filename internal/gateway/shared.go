@@ -58,8 +58,6 @@ type shared struct {
 	availability sync.Mutex  // availability is held to decide which services take clients, and while a reload switches generations.
 	refusing     bool        // A drain has closed all routes. It is guarded by availability.
 	portsClosed  atomic.Bool // A drain has closed the client ports. It is written under availability.
-
-	stillServing session.RouteSet // stillServing has the routes that are exempt from refusing. It is guarded by availability.
 }
 
 func newShared(o *Options) *shared {

@@ -4,14 +4,12 @@ import (
 	"bufio"
 	"context"
 	"crypto/tls"
-	"errors"
 	"fmt"
 	"io"
 	"net"
 	"net/http"
 	"strings"
 	"sync"
-	"syscall"
 	"testing"
 	"time"
 
@@ -24,29 +22,19 @@ import (
 // A heldGateway has an endless TCP transfer, which holds up its shutdown until the test ends.
 type heldGateway struct {
 	*Gateway
-	t          *testing.T
-	log        *testkit.Log
-	feed       string // the address of the transfer's service, which echoes
-	secondPort string // another address of that service
-	transfer   net.Conn
+	t    *testing.T
+	log  *testkit.Log
+	feed string // the address of the transfer's service
 }
 
 func startHeldGateway(t *testing.T, services string) *heldGateway {
 	backend := testkit.Must(net.Listen("tcp", localAddr(t)))
-	handle(t, backend, func(c net.Conn) { io.Copy(c, c) })
-	h := &heldGateway{t: t, feed: localAddr(t), secondPort: localAddr(t)}
-	connect := "<accept>tcp://" + h.secondPort + "</accept><connect>tcp://" + backend.Addr().String() + "</connect>"
+	handle(t, backend, func(c net.Conn) { io.Copy(io.Discard, c) })
+	h := &heldGateway{t: t, feed: localAddr(t)}
+	connect := "<connect>tcp://" + backend.Addr().String() + "</connect>"
 	h.Gateway, h.log = started(t, services+serviceXML("feed", "proxy", "tcp://"+h.feed, connect))
-	h.transfer = h.startTransfer(h.feed, "feed", 1)
-	return h
-}
-
-// startTransfer connects an endless transfer to addr, and returns when its service has that many transfers.
-func (h *heldGateway) startTransfer(addr, service string, transfers int) net.Conn {
-	t := h.t
-	c, _ := dialRaw(t, addr)
+	c, _ := dialRaw(t, h.feed)
 	c.SetDeadline(time.Time{})
-	go io.Copy(io.Discard, c)
 	go func() {
 		for chunk := make([]byte, 128<<10); ; time.Sleep(100 * time.Millisecond) {
 			if _, err := c.Write(chunk); err != nil {
@@ -56,9 +44,9 @@ func (h *heldGateway) startTransfer(addr, service string, transfers int) net.Con
 	}()
 	eventually(t, "the transfer begins", func() bool {
 		groups, _ := session.CountGroups(t.Context(), h.workers())
-		return groups[session.Group{Service: service, Kind: "TCP transfer"}] == transfers
+		return groups[session.Group{Service: "feed", Kind: "TCP transfer"}] == 1
 	})
-	return c
+	return h
 }
 
 // beginShutdown returns when the gateway refuses new sessions.
@@ -129,48 +117,13 @@ func TestShutdownClosesPortsThatCouldOnlyRejectClients(t *testing.T) {
 			t.Errorf("%s: the port is open: %v, want %v", name, got, port.isOpen)
 		}
 	}
+	if acceptsConnections(h.feed) {
+		t.Error("the port of the transfer is open")
+	}
 	at := addrs["pages and WebSockets"]
 	if page, socket := get(t, at, "/", at), get(t, at, "/chat", at, upgradeHeaders...); page.StatusCode != 200 || socket.StatusCode != 503 {
 		t.Errorf("a page gets %s, and a WebSocket %s", page.Status, socket.Status)
 	}
-}
-
-func isEchoed(c net.Conn) bool {
-	io.WriteString(c, "hello\n")
-	line, _ := bufio.NewReader(c).ReadString('\n')
-	return line == "hello\n"
-}
-
-func TestShutdownServesAPortUntilItsEarlierTransfersEnd(t *testing.T) {
-	testkit.Slow(t)
-	t.Parallel()
-	h := startHeldGateway(t, "")
-	earlier, _ := dialRaw(t, h.feed)
-	time.Sleep(time.Second) // It must not count as a client that has just connected.
-	h.beginShutdown()
-	if _, err := earlier.Read(make([]byte, 1)); err != io.EOF {
-		t.Errorf("an idle client from before the shutdown reads %v", err)
-	}
-
-	time.Sleep(time.Second) // A session's age is counted in ticks, and this one must clearly begin after the linger.
-	newcomer, _ := dialRaw(t, h.feed)
-	eventually(t, "the shutdown has gone on", func() bool { return strings.Contains(h.log.String(), "shutdown waiting") })
-	if !isEchoed(newcomer) {
-		t.Error("a new client is not served")
-	}
-
-	if !acceptsConnections(h.secondPort) {
-		t.Error("the service's other port has closed")
-	}
-
-	h.startTransfer(h.feed, "feed", 2) // This one holds neither the port nor the shutdown.
-	time.Sleep(6 * time.Second)        // An earlier client would now count as idle, and get a FIN.
-	h.transfer.Close()
-	h.awaitClosed(h.feed)
-	if _, err := newcomer.Read(make([]byte, 1)); !errors.Is(err, syscall.ECONNRESET) {
-		t.Errorf("after its port has closed, the new client reads %v, want a reset", err)
-	}
-	eventually(t, "the late transfer ends", func() bool { return h.Sessions() == 0 })
 }
 
 func TestShutdownKeepsAllPortsOnRequest(t *testing.T) {
@@ -179,10 +132,13 @@ func TestShutdownKeepsAllPortsOnRequest(t *testing.T) {
 	h := startHeldGateway(t, "<kz:gateway><kz:drain.ports>keep</kz:drain.ports></kz:gateway>"+
 		echoAt("other", "tcp://"+other, "")+echoAt("sockets", "ws://"+sockets+"/", ""))
 	h.beginShutdown()
-	for _, addr := range []string{h.feed, other} {
-		if c, _ := dialRaw(t, addr); isEchoed(c) {
-			t.Errorf("%s serves a new client, whom the end of the shutdown would cut", addr)
-		}
+	if !acceptsConnections(h.feed) {
+		t.Error("the port of the transfer has closed")
+	}
+	c, in := dialRaw(t, other)
+	io.WriteString(c, "hello\n")
+	if line, _ := in.ReadString('\n'); line != "" {
+		t.Error("a new client is served, although the end of the shutdown would cut it")
 	}
 	if response := get(t, sockets, "/", sockets, upgradeHeaders...); response.StatusCode != http.StatusServiceUnavailable {
 		t.Errorf("a WebSocket gets %s, want 503", response.Status)
@@ -277,26 +233,20 @@ func TestShutdownServesClientsThatHaveJustConnected(t *testing.T) {
 func TestShutdownClosesPortsAtOnceAfterAForcedDrain(t *testing.T) {
 	t.Parallel()
 	const settings = "<kz:gateway><kz:drain.mode>gradual</kz:drain.mode><kz:drain.linger>1s</kz:drain.linger></kz:gateway>"
-	at := localAddr(t)
-	h := startHeldGateway(t, settings+echoAt("echo", "tcp://"+at, ""))
+	h := startHeldGateway(t, settings)
 	if err := h.drain.Drain(0, true); err != nil {
 		t.Fatal(err)
 	}
 	eventually(t, "the drain takes effect", h.services.catalog.Routes()[0].Draining.Load)
-	if !acceptsConnections(at) {
+	if !acceptsConnections(h.feed) {
 		t.Error("a forced drain has closed the port")
 	}
 	began := time.Now()
 	h.signal()
-	h.awaitClosed(at)
+	h.awaitClosed(h.feed)
 	if time.Since(began) >= time.Second {
 		t.Error("the port has stayed open during the linger, and has dropped its clients")
 	}
-	eventually(t, "the port of the transfer serves again", func() bool {
-		c, _ := dialRaw(t, h.feed)
-		defer c.Close()
-		return isEchoed(c)
-	})
 }
 
 func TestStartedServiceDoesNotReopenItsPortInAShutdown(t *testing.T) {

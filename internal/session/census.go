@@ -7,40 +7,14 @@ import (
 
 // This file tells a graceful shutdown which sessions are left. Its functions must not be called on a loop.
 
-// A RouteSet is a set of current routes.
-type RouteSet map[*Route]bool
-
-// HasSessionSince reports whether c has begun on a route of s after t. Unlike the rest of this file, it must be called
-// on the loop of c.
-func (s RouteSet) HasSessionSince(c Session, t time.Time) bool {
-	return s[c.Route().Latest()] && c.entry().Age() < time.Since(t)
-}
-
 // RoutesWithReconnectingClients returns the current routes that have a session spanning several connections. The client
 // of such a session may need a new connection to receive its last messages and its close.
-func RoutesWithReconnectingClients(ctx context.Context, workers []*Worker) (RouteSet, error) {
-	return routesWith(ctx, workers, func(c Session) bool {
+func RoutesWithReconnectingClients(ctx context.Context, workers []*Worker) (map[*Route]bool, error) {
+	counts, err := countBy(ctx, workers, func(c Session) (*Route, bool) {
 		kind := c.Kind()
-		return kind == KindEmulated || kind == KindEvents || kind == KindResumable
+		return c.Route().Latest(), kind == KindEmulated || kind == KindEvents || kind == KindResumable
 	})
-}
-
-// ServicesWithTransfers returns the names of the services that have a TCP transfer whose client connected before t.
-func ServicesWithTransfers(ctx context.Context, workers []*Worker, t time.Time) (map[string]bool, error) {
-	routes, err := routesWith(ctx, workers, func(c Session) bool {
-		isFlushing := isStream(c) && c.HasBacklog()                                      // Its backend may have finished.
-		return (checkTransfer(c) || isFlushing) && c.entry().Age()+Tick >= time.Since(t) // An age is exact only to a tick.
-	})
-	names := make(map[string]bool)
-	for r := range routes {
-		names[r.Name] = true
-	}
-	return names, err
-}
-
-func routesWith(ctx context.Context, workers []*Worker, filter Filter) (RouteSet, error) {
-	counts, err := countBy(ctx, workers, func(c Session) (*Route, bool) { return c.Route().Latest(), filter(c) })
-	routes := make(RouteSet)
+	routes := make(map[*Route]bool)
 	for r := range counts {
 		routes[r] = true
 	}

@@ -71,8 +71,6 @@ type ByteStream interface {
 	// Cut closes both sides of the stream, with a TCP reset if a FIN could make truncated data look complete. A
 	// WebSocket side is closed with code. Cut reports false if the stream is already closing.
 	Cut(code wsproto.Code, reason string) bool
-	// MarkLate records that a shutdown has admitted the stream. Cut then resets it however long it has been silent.
-	MarkLate()
 	// CountSpliced records that the kernel has spliced n bytes that arrived on from, so that CheckTransfer and Cut take
 	// them into account.
 	CountSpliced(from Channel, n int)

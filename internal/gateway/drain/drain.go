@@ -31,8 +31,6 @@ type Target interface {
 	SetLeaving(bool)
 	// SetRefusing sets whether all routes refuse new sessions.
 	SetRefusing(bool)
-	// SetStillServing sets the routes that admit new sessions while the others refuse them.
-	SetStillServing(session.RouteSet)
 	// IsRefusing reports whether new sessions are being refused.
 	IsRefusing() bool
 	// SetPortsClosed closes or reopens the ports to which clients connect.
@@ -74,7 +72,7 @@ func New(target Target, o Options) *Drainer { return &Drainer{target: target, o:
 // Shutdown is the graceful part of a shutdown. The member withdraws from the balancers, refuses new sessions and closes
 // idle connections. Its clients leave in batches, so that they do not all reach the other members at once.
 //
-// A [portCloser] closes the ports that serve only TCP or WebSockets. The others stay open until only HTTP requests are
+// Ports that could only turn clients away close after the linger. The others stay open until only HTTP requests are
 // left, because they still serve pages or redirect. They close earlier if only a refused connection makes clients try
 // another member, as with DNS round robin.
 //
@@ -89,23 +87,26 @@ func (d *Drainer) Shutdown(ctx context.Context, progress *report.Bulletin) {
 	linger, timeout := d.ShutdownLinger(drained)
 	// Closing the ports is needed only if no load balancer polls readiness, and so none would notice the drain.
 	onlyRefusalHelps := d.LetsCallsFinish() && !g.Members.Own.Probes.IsPolled()
-	ports := &portCloser{d: d, keepsPorts: g.Config.Gateway.DrainKeepsPorts, lingerEnd: time.Now().Add(linger), timeout: timeout}
 	if d.target.IsRefusing() { // A manual drain already refuses sessions, but may have left ports open.
-		ports.closeUnneeded(ctx)
+		d.retirePorts(ctx)
 	}
 	tasks.Pause(ctx, linger)
 	if timeout > 0 && d.LetsCallsFinish() {
 		d.closePorts(ctx, onlyRefusalHelps)
 	}
-	ports.lingerEnd = time.Now()
+	lingeredUntil := time.Now()
 	// Close the ports before refusing sessions. Otherwise clients that still connect would be dropped instead of trying
 	// another address.
-	hasSpared := ports.closeUnneeded(ctx)
+	hasClosed, hasSpared := d.retirePorts(ctx)
+	if hasClosed && timeout > 0 {
+		d.awaitNewcomers(ctx, min(handshakeTime, timeout/2))
+	}
+	timeout -= time.Since(lingeredUntil)
 	d.RefuseNewSessions(ctx)
 	d.CloseIdle(ctx)
 	progress.LogStoppingServices()
 	sessions := d.target.OpenSessions()
-	deadline := ports.lingerEnd.Add(timeout)
+	deadline := time.Now().Add(timeout)
 	d.o.Relays.AnnounceStop(deadline, d.LetsCallsFinish())
 	// A client that is asked to reconnect elsewhere may keep reaching this member again. To end that, close the ports
 	// after the time in which all sessions should have left.
@@ -116,15 +117,15 @@ func (d *Drainer) Shutdown(ctx context.Context, progress *report.Bulletin) {
 		if !onlyRequests && time.Now().After(portsUntil) {
 			closePorts()
 		}
-		return onlyRequests && len(ports.servingRoutes()) == 0
+		return onlyRequests
 	}
 	waiting, endWaiting := context.WithCancel(ctx)
 	var helpers sync.WaitGroup
 	helpers.Go(func() { d.runGuarded(func() { d.reportWaiting(waiting, deadline) }) })
 	if hasSpared {
-		helpers.Go(func() { d.runGuarded(func() { ports.closeSpared(waiting) }) })
+		helpers.Go(func() { d.runGuarded(func() { d.retireSparedPorts(waiting) }) })
 	}
-	d.sendAway(ctx, deadline, done, ports.isNewcomer)
+	d.sendAway(ctx, deadline, done)
 	if time.Now().Before(deadline) {
 		g.Listeners.Close()
 		d.finishRequests(ctx, deadline)

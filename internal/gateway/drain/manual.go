@@ -108,7 +108,7 @@ func (d *Drainer) runManual(ctx context.Context, order wire.Drain, following *sy
 		d.letFinish(ctx, order.Until)
 		minAge = time.Since(order.Began) // Requests that began during the drain are spared.
 	default:
-		d.sendAway(ctx, order.Until, d.isEmpty, nil)
+		d.sendAway(ctx, order.Until, d.isEmpty)
 	}
 	if !time.Now().Before(order.Until) {
 		d.closeRest(ctx, minAge)

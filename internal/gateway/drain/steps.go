@@ -111,17 +111,17 @@ const peerWait = 5 * time.Second
 
 // sendAway disconnects clients in batches, at a rate that the other members can absorb, or faster if that would use
 // more than half of the time until the deadline. Clients that support it are asked to reconnect to another member
-// instead. HTTP requests may finish, and clients with unsent data get extra time. Sessions that match exempt are left
-// alone. It returns when done reports true, or at the deadline.
-func (d *Drainer) sendAway(ctx context.Context, deadline time.Time, done func(context.Context) bool, exempt session.Filter) {
+// instead. HTTP requests may finish, and clients with unsent data get extra time. It returns when done reports true, or
+// at the deadline.
+func (d *Drainer) sendAway(ctx context.Context, deadline time.Time, done func(context.Context) bool) {
 	ctx, cancel := context.WithDeadline(ctx, deadline)
 	defer cancel()
 	schedule := members.NewDrainSchedule(deadline, d.target.OpenSessions())
 	for began := time.Now(); ctx.Err() == nil && !done(ctx); tasks.Pause(ctx, members.DrainInterval) {
 		d.detachBatch()
-		spared := exempt
+		var spared session.Filter
 		if time.Since(began) < time.Until(deadline) { // Congested clients are spared until halfway to the deadline.
-			spared = func(c session.Session) bool { return c.HasBacklog() || exempt != nil && exempt(c) }
+			spared = session.Session.HasBacklog
 		}
 		switch ready, delayed := d.AvailableMembers(); {
 		case d.target.Running().Members.Alone():

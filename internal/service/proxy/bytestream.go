@@ -19,8 +19,6 @@ type byteStream struct {
 	shutdown tlsShutdown
 	// isDatabase is set if the stream began as MySQL or PostgreSQL does; see [opensDatabaseProtocol].
 	isDatabase bool
-	// isLate is set if a shutdown has admitted the stream, which then had too little time to show that it is idle.
-	isLate bool
 	// isBackendGateway says that the backend has named itself a gateway in its WebSocket handshake.
 	isBackendGateway bool
 	// isBackendRelay is set if the backend is another gateway that forwards the stream to a TCP server.

@@ -20,7 +20,7 @@ func (s *byteStream) checkState() streamState {
 	switch now := s.p.w.Ticks(); {
 	case s.isTransferring(), s.isOpen() && s.awaitsReply(now):
 		return streamBusy
-	case s.p.hasClientClosed(), !s.isDatabase && (s.isLate || !s.traffic.isIdle(now)):
+	case s.p.hasClientClosed(), !s.isDatabase && !s.traffic.isIdle(now):
 		return streamActive
 	}
 	return streamAtRest
@@ -28,9 +28,6 @@ func (s *byteStream) checkState() streamState {
 
 // CheckTransfer reports whether a drain should wait for the stream.
 func (s *byteStream) CheckTransfer() bool { return s.checkState() == streamBusy }
-
-// MarkLate implements [session.ByteStream].
-func (s *byteStream) MarkLate() { s.isLate = true }
 
 // isTransferring reports whether a bulk transfer is in progress. Queued bytes count as a transfer until transferPause
 // after they were last seen. s may be nil.

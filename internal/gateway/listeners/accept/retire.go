@@ -17,16 +17,16 @@ import (
 // Retire closes the client ports that serve neither HTTP requests nor a balancer, and returns their addresses. They
 // never reopen. Clients in the listen queue are accepted first, and connections stay open.
 //
-// A port is spared if needsPort reports true for one of its routes. spared has those routes, and tells the caller to
-// try again later.
-func (p ClientPorts) Retire(needsPort func(*session.Route) bool) (closed []string, spared []*session.Route) {
+// A port is spared if needsPort reports true for one of its routes. hasSpared then tells the caller to try again later.
+func (p ClientPorts) Retire(needsPort func(*session.Route) bool) (closed []string, hasSpared bool) {
 	p.binding.Lock()
 	defer p.binding.Unlock()
+	isNeeded := func(r *front.Route) bool { return needsPort(&r.Route) }
 	for _, k := range p.sockets {
-		switch needed := k.selectRoutes(needsPort); {
+		switch {
 		case p.closed, k.retired.Load(), !k.isClientPort(), slices.ContainsFunc(k.routes, servesWhileDraining):
-		case len(needed) > 0:
-			spared = append(spared, needed...)
+		case slices.ContainsFunc(k.routes, isNeeded):
+			hasSpared = true
 		default:
 			k.retired.Store(true)
 			if k.listener != nil {
@@ -35,17 +35,7 @@ func (p ClientPorts) Retire(needsPort func(*session.Route) bool) (closed []strin
 			}
 		}
 	}
-	return closed, spared
-}
-
-// selectRoutes returns the routes of k for which keep reports true.
-func (k *socket) selectRoutes(keep func(*session.Route) bool) (routes []*session.Route) {
-	for _, r := range append([]*front.Route{k.raw}, k.routes...) {
-		if r != nil && keep(&r.Route) {
-			routes = append(routes, &r.Route)
-		}
-	}
-	return routes
+	return closed, hasSpared
 }
 
 // servesWhileDraining reports whether r serves new clients even while its member refuses new sessions.
