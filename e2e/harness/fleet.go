@@ -99,7 +99,8 @@ func NewFleet(t *testing.T, spec FleetSpec) *Fleet {
 // TestFolder is a folder for the files of a test.
 func TestFolder(t *testing.T) string {
 	t.Helper()
-	dir, err := os.MkdirTemp(Scratch, strings.ReplaceAll(t.Name(), "/", "-")+"-")
+	// Go adds "#01" to a repeated name, and "#" starts a comment in the configurations of HAProxy and nginx.
+	dir, err := os.MkdirTemp(Scratch, strings.NewReplacer("/", "-", "#", "-").Replace(t.Name())+"-")
 	if err != nil {
 		t.Fatal(err)
 	}
