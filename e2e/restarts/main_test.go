@@ -16,7 +16,7 @@ import (
 
 var (
 	sample  = flag.Bool("sample", false, "run only the stories of the gate")
-	width   = flag.Int("width", 24, "the `number` of runs at a time")
+	width   = flag.Int("width", 12, "the `number` of runs at a time; twice the default saturates two cores")
 	minRuns = flag.Int("runs", 1, "judge the medians of at least this `number` of runs")
 	maxRuns = flag.Int("max-runs", 5, "the `number` of runs whose medians have to confirm a finding")
 )
