@@ -32,12 +32,6 @@ func (r *run) memberConfig(i int, clusterKey string) string {
 			connects: []string{"tcp://" + r.suite.brokers.addrOf(r.stream)},
 		}.String())
 	}
-	if r.deployment.hasDownloads {
-		parts = append(parts, service{
-			name: "downloads", kind: "proxy", accept: "tcp://" + hostPort(m.IP, ports.downloads),
-			connects: []string{"tcp://" + r.suite.brokers.downloads},
-		}.String())
-	}
 	if r.deployment.upstream.isTLS {
 		parts = append(parts, harness.Elements("security", harness.Elements("truststore", harness.Elements("file", r.authority))))
 	}

@@ -21,8 +21,6 @@ type deployment struct {
 	socketsVia  socketService
 	upstream    upstream
 	newSettings string // children of kz:gateway that only the working tree gets
-
-	hasDownloads bool // adds a TCP proxy for downloads, which the crowd does not use
 }
 
 var (

@@ -49,9 +49,8 @@ func startDownloadServer(t *testing.T) string {
 // lateDownloadStory has a download that begins during a stop, and outlasts the one that holds the stop. It must go to
 // the other gateway: HAProxy turns a reset into a FIN, so curl would not notice a cut.
 func lateDownloadStory() story {
-	s := gatewayStory(behindTCPChecks, sigterm, idleStream)
-	s.name += ".late-download"
-	s.deployment.hasDownloads = true
+	s := gatewayStory(behindTCPChecks, sigterm, downloadStream)
+	s.name += ".late"
 	s.operate = stopBetweenDownloads
 	s.goals, s.controls = []goal{atMost(failedDownloads, 0), atMost(truncatedDownloads, 0), atMost(droppedClients, 0)}, nil
 	s.faultsOf180 = []measure{failedDownloads}
@@ -59,7 +58,7 @@ func lateDownloadStory() story {
 }
 
 func stopBetweenDownloads(r *run) {
-	addr := r.startBalancer(r.suite.ports.downloads)
+	addr := r.startBalancer(r.suite.ports.stream)
 	ctx, cancel := context.WithTimeout(r.ctx, harness.Patience)
 	defer cancel()
 	curl := harness.Installed(r.t, "curl", "curl")

@@ -33,7 +33,7 @@ type suite struct {
 }
 
 // ports are the same in all runs, each of which has its own loopback network.
-type ports struct{ pages, sockets, tcp, stream, downloads, probe int }
+type ports struct{ pages, sockets, tcp, stream, probe int }
 
 func newSuite(t *testing.T) *suite {
 	harness.Installed(t, "haproxy", "haproxy")
@@ -46,7 +46,7 @@ func newSuite(t *testing.T) *suite {
 	}
 	free := harness.FreePort
 	return &suite{
-		ports:   ports{free(), free(), free(), free(), free(), free()},
+		ports:   ports{free(), free(), free(), free(), free()},
 		brokers: startBrokers(t),
 		slots:   make(chan struct{}, *width),
 		turns:   time.Tick(250 * time.Millisecond),

@@ -24,16 +24,21 @@ const (
 	chattyStream   stream = "chatty"   // one that gets five short messages a second
 	bulkStream     stream = "bulk"     // one that gets 100 kB/s
 	databaseStream stream = "database" // redis-cli, which reads 10 kB twenty times a second
+	downloadStream stream = "download" // curl, which the story's operation starts
 )
 
 // brokers are the servers of the streams of all runs. Each MQTT topic is named after its stream.
 type brokers struct{ mqtt, redis, downloads string }
 
 func (b *brokers) addrOf(s stream) string {
-	if s == databaseStream {
+	switch s {
+	case databaseStream:
 		return b.redis
+	case downloadStream:
+		return b.downloads
+	default:
+		return b.mqtt
 	}
-	return b.mqtt
 }
 
 // A Mosquitto that changed its user would outlive a killed test. The setting has no effect for other users than root.
@@ -72,7 +77,7 @@ func (b *brokers) publish(t *testing.T, dir string, s stream, message string, in
 
 // startStreams opens the story's stream through each gateway.
 func (r *run) startStreams() {
-	if r.stream == noStream {
+	if r.stream == noStream || r.stream == downloadStream {
 		return
 	}
 	program, args := harness.Installed(r.t, "mosquitto_sub", "mosquitto-clients"), []string{"-t", string(r.stream)}
