@@ -97,10 +97,12 @@ func (a *publicAddresses) dial(from harness.Dialer, port string) (c net.Conn, er
 	return nil, err
 }
 
-// floatAddress does what keepalived does in the manual's recipe. It checks /serving every second, and after two failures
-// moves the address to a gateway that passes. The address does not move back.
+// floatAddress moves the address to another gateway once /serving has failed for a second in total. It does not move back.
+//
+// That is the earliest that keepalived reacts in the manual's recipe. The checks are more frequent than keepalived's,
+// because their phase would otherwise add up to a second to the outage of one contender and not of another.
 func (r *run) floatAddress() {
-	const fall = 2
+	const interval, tolerance = 100 * time.Millisecond, time.Second
 	client := http.Client{Transport: &http.Transport{DisableKeepAlives: true}, Timeout: 6 * time.Second}
 	isServing := func(m *harness.Member) bool {
 		response, err := client.Get("http://" + hostPort(m.IP, r.suite.ports.probe) + "/serving")
@@ -108,11 +110,11 @@ func (r *run) floatAddress() {
 	}
 	holder, failures := r.rig.Members[0], 0
 	r.addresses.set(holder.IP)
-	r.every(time.Second, func() {
-		if failures++; isServing(holder) {
-			failures = 0
+	r.every(interval, func() {
+		if !isServing(holder) {
+			failures++
 		}
-		if failures < fall {
+		if failures <= int(tolerance/interval) {
 			return
 		}
 		// The last gateway takes over, so that a rolling restart does not move the address to the next one to stop.

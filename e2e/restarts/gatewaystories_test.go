@@ -31,12 +31,13 @@ func (r *run) restart(g gateway, stop func(gateway)) {
 }
 
 func drainFirstGateway(r *run) {
+	const finalFlush = time.Second // how long after the deadline /serving may still pass
 	args := []string{"drain", "--wait", "--deadline", drainTimeout.String()}
 	if !r.deployment.isCluster {
 		args = append(args, "--force")
 	}
 	r.timeStop(func() { r.member(0).command(args...) })
-	r.pause(downtime)
+	r.pause(finalFlush + downtime)
 	r.member(0).command("undrain")
 }
 
