@@ -198,10 +198,19 @@ func (l *ledger) hasRightCodes() bool {
 		return isClientRight && l.clientSaw.closedFirst
 	case l.path.client == emulatedClient && l.wasClosedByGateway(): // its answer has no code, and becomes 1000
 		return isClientRight && (isRight(l.backendSaw) || l.backendSaw.told == ws.StatusNormalClosure)
+	case l.hasEmulatedClientLeftBacklog() && l.backendSaw.told == ws.StatusAbnormalClosure:
+		return isClientRight
 	case l.path.hasWebSocketPeer():
 		return isClientRight && isRight(l.backendSaw)
 	}
 	return isClientRight
+}
+
+// hasEmulatedClientLeftBacklog reports whether the close of an emulated client crossed that of its backend, whose
+// messages it then discarded. The backend's own code would confirm their delivery.
+func (l *ledger) hasEmulatedClientLeftBacklog() bool {
+	haveCrossed := l.clientSaw.closedFirst && l.backendSaw.closedFirst
+	return l.path.client == emulatedClient && haveCrossed && l.clientSaw.receivedBytes < l.backendSaw.sentBytes
 }
 
 // sentCodes returns the codes with which a closing handshake was begun.
