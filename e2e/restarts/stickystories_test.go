@@ -95,6 +95,7 @@ func pollingRestartStory(name string, u upstream) story {
 		operate: func(r *run) {
 			r.socketIO.tellAll("stop", 0)
 			r.pause(10 * time.Second)
+			r.clients.Go(r.visitDuringStart)
 			r.socketIO.tellAll("start", 300*time.Millisecond)
 			settled := time.Now().Add(settleTime)
 			r.pause(18 * time.Second) // longer than the backoff of 1.8.0
@@ -102,6 +103,17 @@ func pollingRestartStory(name string, u upstream) story {
 		},
 		goals:       []goal{atMost(lateLostSessions, 0), noWorseThan(haproxy, lostSessions)},
 		faultsOf180: []measure{lateLostSessions},
+	}
+}
+
+// visitDuringStart sends requests while only some backends are back. The first success makes 1.8.0 probe the others too
+// early, and then back off. Socket.IO's clients arrive in that interval only by chance.
+func (r *run) visitDuringStart() {
+	for i := range 10 {
+		r.pause(25 * time.Millisecond)
+		u := r.newUser("visitor", i)
+		_, _ = u.get("socket.io/") // The response does not matter.
+		u.http.CloseIdleConnections()
 	}
 }
 
