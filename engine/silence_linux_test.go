@@ -24,7 +24,7 @@ func (silenceProbe) OnSilence(netip.AddrPort) (time.Duration, bool) { return tim
 func (p silenceProbe) Closed(err error)                             { p.closed <- err }
 
 // dropInput makes a peer silent.
-func dropInput(peer *net.TCPConn) (err error) {
+func dropInput(peer syscall.Conn) (err error) {
 	dropAll := &unix.SockFprog{Len: 1, Filter: &unix.SockFilter{Code: unix.BPF_RET | unix.BPF_K}}
 	testkit.Must(peer.SyscallConn()).Control(func(fd uintptr) {
 		err = unix.SetsockoptSockFprog(int(fd), unix.SOL_SOCKET, unix.SO_ATTACH_FILTER, dropAll)

@@ -29,7 +29,8 @@ type watchedServer struct {
 	watches int
 	leader  *serverWatch  // or nil
 	lastAck time.Duration // by Engine.elapsed; 0 before the first
-	sampled time.Duration // the same for the latest sample
+
+	sampled map[*serverWatch]time.Duration // the latest sample of each watch that is not a follower
 }
 
 // SilentFor returns how long ago the server at addr last acknowledged anything on a watched conn of any loop, or the
@@ -43,7 +44,10 @@ func (e *Engine) SilentFor(addr netip.AddrPort) time.Duration {
 	if s == nil || s.lastAck == 0 {
 		return math.MaxInt64
 	}
-	knownUntil := min(now, s.sampled+time.Second)
+	knownUntil := now
+	for _, at := range s.sampled { // a late loop may be the only one that has an acknowledgment to report
+		knownUntil = min(knownUntil, at+time.Second)
+	}
 	return max(knownUntil-s.lastAck, 0)
 }
 
@@ -55,7 +59,7 @@ func (t *serverTable) join(w *serverWatch) {
 		t.byAddr = make(map[netip.AddrPort]*watchedServer)
 	}
 	if t.byAddr[w.addr] == nil {
-		t.byAddr[w.addr] = new(watchedServer)
+		t.byAddr[w.addr] = &watchedServer{sampled: make(map[*serverWatch]time.Duration)}
 	}
 	t.byAddr[w.addr].watches++
 }
@@ -64,6 +68,7 @@ func (t *serverTable) leave(w *serverWatch) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	s := t.byAddr[w.addr]
+	delete(s.sampled, w)
 	if s.watches--; s.watches == 0 {
 		delete(t.byAddr, w.addr)
 	}
@@ -72,7 +77,14 @@ func (t *serverTable) leave(w *serverWatch) {
 func (t *serverTable) noteSample(w *serverWatch, at time.Duration) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.byAddr[w.addr].sampled = at
+	t.byAddr[w.addr].sampled[w] = at
+}
+
+// noteFollower records that no further samples of w are due.
+func (t *serverTable) noteFollower(w *serverWatch) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	delete(t.byAddr[w.addr].sampled, w)
 }
 
 func (t *serverTable) noteAck(w *serverWatch, at time.Duration) {
@@ -118,6 +130,7 @@ func (w *serverWatch) follow() bool {
 	w.reliesUntil = w.loop.engine.now() + sampleTicks + ticks(stalledAfter)
 	if !w.isFollower {
 		w.isFollower = true
+		w.loop.engine.servers.noteFollower(w)
 		w.stopProbing(w.sentinel)
 	}
 	return true

@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 	"syscall"
 	"testing"
+	"time"
 
 	"golang.org/x/sys/unix"
 
@@ -121,4 +122,31 @@ func TestFollowersOutliveALeaderThatAloneIsSilent(t *testing.T) {
 			return false
 		})
 	}
+}
+
+// Only the first loop gets acknowledgments, since the server drops the SYNs of the second.
+func TestLateLoopDoesNotMakeAServerSilent(t *testing.T) {
+	testkit.Slow(t)
+	t.Parallel()
+	e := start(t, Options{Loops: 2, Silence: silenceProbe{}})
+	var config net.ListenConfig
+	config.SetMultipathTCP(false) // such a socket takes no filter
+	server := testkit.Must(config.Listen(t.Context(), "tcp", "127.0.0.1:0")).(*net.TCPListener)
+	defer server.Close()
+	addr, probe := server.Addr().(*net.TCPAddr).AddrPort(), silenceProbe{closed: make(chan error, 2)}
+	dial := func(l *Loop) { onLoop(t, l, func() { l.Dial(addr, 0, func(*Conn) Handler { return probe }) }) }
+	late, dialing := e.Loop(0), e.Loop(1)
+	dial(late)
+	defer testkit.Must(server.Accept()).Close()
+	if err := dropInput(server); err != nil {
+		t.Skipf("needs socket filters: %v", err)
+	}
+	dial(dialing)
+	until(t, late, "an acknowledged probe", func() bool { return e.SilentFor(addr) < stalledAfter })
+	onLoop(t, late, func() {
+		time.Sleep(4 * time.Second)
+		if silent := e.SilentFor(addr); silent >= 3*time.Second {
+			t.Errorf("the server counts as silent for %v", silent)
+		}
+	})
 }
