@@ -1,8 +1,8 @@
 module github.com/kzfast/kzfast/bench/peers/chisel
 
-go 1.26.0
+go 1.27.0
 
-toolchain go1.26.8
+toolchain go1.27.5
 
 tool github.com/jpillora/chisel
 

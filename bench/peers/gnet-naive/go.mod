@@ -1,12 +1,12 @@
 module github.com/kzfast/kzfast/bench/peers/gnet-naive
 
-go 1.26.0
+go 1.27.0
 
-toolchain go1.26.8
+toolchain go1.27.5
 
 require (
-	github.com/gobwas/ws v1.5.0
-	github.com/panjf2000/gnet/v2 v2.10.0
+	github.com/gobwas/ws v1.6.1
+	github.com/panjf2000/gnet/v2 v2.10.2
 )
 
 require (

@@ -1,7 +1,7 @@
 module github.com/kzfast/kzfast/bench/peers/gorilla
 
-go 1.26.0
+go 1.27.0
 
-toolchain go1.26.8
+toolchain go1.27.5
 
 require github.com/gorilla/websocket v1.5.3

@@ -1,10 +1,10 @@
 module github.com/kzfast/kzfast/bench/peers/nbio
 
-go 1.26.0
+go 1.27.0
 
-toolchain go1.26.8
+toolchain go1.27.5
 
-require github.com/lesismal/nbio v1.6.7
+require github.com/lesismal/nbio v1.6.8
 
 require (
 	github.com/lesismal/llib v1.2.2 // indirect

@@ -55,7 +55,7 @@ var patches = []patch{
 	{"runtime/synctest.go", "if total != 1 {", "if simulation.running { discardGoroutines(bubble) } else $0"},
 
 	// A package that reads the clock during its initialization sees a time shortly before the bubble's.
-	{"runtime/proc.go", "close(main_init_done)", "$0; simulation.initialized = true"},
+	{"runtime/proc.go", "close(mainInitDoneChan)", "$0; simulation.initialized = true"},
 	{"runtime/time.go", "return time_now()", "if !simulation.initialized { return initializationTime, 0, 0 }; $0"},
 
 	// Goroutines switch only where they block or yield, and the collector runs unnoticed while all of them are blocked.
@@ -73,7 +73,7 @@ var patches = []patch{
 	{"sync/mutex.go", "func (m *Mutex) Lock() {", "$0 if BeforeLock != nil { BeforeLock() }"},
 
 	// The seed decides all that is random.
-	{"runtime/alg.go", "bootstrapRand()", "splitMix(uint64(i))"},
+	{"internal/runtime/maps/runtime_alg.go", "bootstrapRand()", "fixedKey(i)"},
 	{"runtime/malloc.go", "randomizeHeapBase = ", "$0 false && "}, // the hash of a netip.Addr includes a pointer
 	{"runtime/rand.go", "func rand() uint64 {", "$0 if getg().process != nil { return simulation.mapSeed }"},
 	{"runtime/select.go", "cheaprandn(uint32(norder + 1))", "uint32(SimulatedRand() % uint64(norder+1))"},
@@ -85,10 +85,10 @@ var patches = []patch{
 	{"crypto/internal/sysrand/rand.go", "func Read(b []byte) {", "$0 if readSimulated(b) { return }"},
 
 	// Addresses depend on the collector's timing, so they must not decide the order of a map.
-	{"internal/runtime/maps/map.go", "typ.Hasher(", "hashKey(typ, "},
-	{"internal/runtime/maps/runtime.go", "typ.Hasher(", "hashKey(typ, "},
-	{"internal/runtime/maps/runtime_fast64.go", "typ.Hasher(", "hashKey(typ, "},
-	{"internal/runtime/maps/table.go", "typ.Hasher(", "hashKey(typ, "},
+	{"internal/runtime/maps/map.go", "typ.Hasher(", "hashMask(typ) & $0"},
+	{"internal/runtime/maps/runtime.go", "typ.Hasher(", "hashMask(typ) & $0"},
+	{"internal/runtime/maps/runtime_fast64.go", "memHash64", "hashMask(typ) & $0"},
+	{"internal/runtime/maps/table.go", "typ.Hasher(", "hashMask(typ) & $0"},
 	{"internal/runtime/maps/table.go", "maxTableCapacity = 1024", "maxTableCapacity = 8192"},
 	{"internal/runtime/maps/table.go", "t.split(typ, m)", "checkSplit(typ); $0"},
 }
