@@ -26,7 +26,7 @@ jobs:
     timeout-minutes: 120 # the full run, with empty caches
     # .ci/install uses Debian's packages. The tests need root for network namespaces, control groups and containers.
     container:
-      image: golang:1.26-bookworm
+      image: golang:1.27-bookworm
       options: --privileged --init
     env:
       GOTOOLCHAIN: auto # the version in go.mod
@@ -41,8 +41,13 @@ jobs:
         run: git config --system --add safe.directory '*'
       - uses: actions/setup-node@v5
         with:
-          node-version: 20
+          node-version: 26
           package-manager-cache: false
+      - uses: actions/setup-python@v6 # the version in .python-version
+      - uses: actions/setup-java@v5
+        with:
+          distribution: temurin
+          java-version: 25
       - uses: mamba-org/setup-micromamba@v2 # installs Kubernetes, .NET and oauth2-proxy for the tests
         with:
           micromamba-binary-path: /usr/local/bin/micromamba

@@ -66,7 +66,7 @@ func (b *Bench) buildFloor(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	return b.compile(ctx, b.Root, append([]string{"gcc", "-O2", "-Wall", "-o", b.bin("floor-c")}, sources...)...)
+	return b.compile(ctx, b.Root, append([]string{"gcc", "-std=gnu23", "-O2", "-Wall", "-o", b.bin("floor-c")}, sources...)...)
 }
 
 func (b *Bench) wanted(server string) bool {

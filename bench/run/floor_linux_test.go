@@ -27,7 +27,7 @@ func floor(t *testing.T) *Bench {
 	if err != nil || len(sources) == 0 {
 		t.Fatalf("no sources: %v", err)
 	}
-	args := append([]string{"-O2", "-Wall", "-Wextra", "-Werror", "-o", b.bin("floor-c")}, sources...)
+	args := append([]string{"-std=gnu23", "-O2", "-Wall", "-Wextra", "-Werror", "-o", b.bin("floor-c")}, sources...)
 	if out, err := exec.Command("gcc", args...).CombinedOutput(); err != nil {
 		t.Fatalf("gcc: %v\n%s", err, out)
 	}

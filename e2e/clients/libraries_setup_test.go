@@ -18,7 +18,7 @@ type launcher func(t *testing.T, uri string) (harness.Program, error)
 
 func inNode(script string, args ...string) launcher {
 	return func(t *testing.T, uri string) (harness.Program, error) {
-		argv := []string{"node", "--experimental-websocket", harness.LibraryFile(t, "node", script), uri}
+		argv := []string{"node", harness.LibraryFile(t, "node", script), uri}
 		return harness.Program{Argv: append(argv, args...)}, harness.Kit().Node
 	}
 }

@@ -56,7 +56,7 @@ func TestClientsWaitForAHeldHandshake(t *testing.T) {
 	script := harness.Absolute(t, "node/queued.js")
 	scripts := []*harness.Process{
 		harness.Start(t, r.Dir, "ws", nil, node, script, "wss://"+secure+"/proxy", ca),
-		harness.Start(t, r.Dir, "built-in", nil, node, "--experimental-websocket", script, "ws://"+member+"/site/"),
+		harness.Start(t, r.Dir, "built-in", nil, node, script, "ws://"+member+"/site/"),
 	}
 	var clients sync.WaitGroup
 	for _, uri := range []string{"wss://" + secure + "/proxy", "ws://" + member + "/site/", "ws://" + member + "/login", "ws://" + entry + "/relay", "ws://" + entry + "/redirect"} {

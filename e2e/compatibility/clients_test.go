@@ -91,15 +91,10 @@ func TestReleasesNpmReadme(t *testing.T) {
 	_, program, _ := strings.Cut(string(harness.ReadFile(t, filepath.Join(folder, "README.md"))), "```js\n")
 	program, _, _ = strings.Cut(program, "```")
 	program = strings.ReplaceAll(program, "wss://gateway.example.com/echo", f.URI())
-	for name, text := range map[string]string{
-		"program.js": program,
-		"node20.js":  "import WebSocket from 'ws';\nglobalThis.WebSocket ??= WebSocket;\n",
-	} {
-		if err := os.WriteFile(filepath.Join(folder, name), []byte(text), 0o600); err != nil {
-			t.Fatal(err)
-		}
+	if err := os.WriteFile(filepath.Join(folder, "program.js"), []byte(program), 0o600); err != nil {
+		t.Fatal(err)
 	}
-	p := harness.Start(t, folder, "readme", nil, "node", "--import", "./node20.js", "program.js")
+	p := harness.Start(t, folder, "readme", nil, "node", "program.js")
 	p.WaitFor("\nhello\n", 0, harness.Patience)
 	if said := p.Text(0); !strings.HasPrefix(said, "connecting \nopen ws://") {
 		t.Errorf("it says:\n%s", said)

@@ -203,7 +203,7 @@ func fetchJars(pom string) (string, error) {
 	}
 	return cached("java", list, func(ctx context.Context, dir string) *exec.Cmd {
 		return exec.CommandContext(ctx, "mvn", "--quiet", "--batch-mode", "--file", pom,
-			"org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy-dependencies", "-DoutputDirectory="+dir)
+			"org.apache.maven.plugins:maven-dependency-plugin:3.11.0:copy-dependencies", "-DoutputDirectory="+dir)
 	})
 }
 

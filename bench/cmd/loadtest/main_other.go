@@ -10,6 +10,6 @@ import (
 
 func main() {
 	fmt.Fprintln(os.Stderr, `make bench needs Linux, because its load generator uses epoll and /proc. Run it in a container:
-  docker run --rm -v "$PWD":/src -w /src golang:1.26 make bench`)
+  docker run --rm -v "$PWD":/src -w /src golang:1.27 make bench`)
 	os.Exit(1)
 }
