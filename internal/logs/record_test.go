@@ -32,6 +32,17 @@ func slogHandler(w io.Writer, json bool) slog.Handler {
 	return slog.NewTextHandler(w, options)
 }
 
+// sameSpelling hides the one difference from slog: the access log escapes the replacement for an invalid byte.
+var sameSpelling = strings.NewReplacer(`\ufffd`, "\ufffd").Replace
+
+func TestInvalidByteIsEscapedInJSON(t *testing.T) {
+	var got bytes.Buffer
+	NewAccessLog(&got, true).Begin(time.Now(), "\xff").End()
+	if want := `"msg":"\ufffd"`; !strings.Contains(got.String(), want) {
+		t.Errorf("got %q, want %q in it", &got, want)
+	}
+}
+
 // wantSlogsBytes compares a record with a field of each kind in both formats.
 func wantSlogsBytes(t *testing.T, at time.Time, text string, n int64, d time.Duration) {
 	t.Helper()
@@ -51,7 +62,7 @@ func wantSlogsBytes(t *testing.T, at time.Time, text string, n int64, d time.Dur
 		if err := slogHandler(&want, json).Handle(context.Background(), record); err != nil {
 			t.Fatal(err)
 		}
-		if got.String() != want.String() {
+		if sameSpelling(got.String()) != sameSpelling(want.String()) {
 			t.Fatalf("text %.100q:\n got %.600q\nwant %.600q", text, &got, &want)
 		}
 	}

@@ -18,6 +18,7 @@ var differencesFromXNet = []struct {
 	{false, refusedWith("in the method", "unknown method", "a blank in the request line"), "the request line must be valid HTTP/1.1"},
 	{false, refusedWith("in the request target", "segment in the path"), "a backend could take the path for another one"},
 	{false, refusedWith("Bad Request: authority", "whitespace around the header host"), "the authority must be a host and a port"},
+	{false, refusedWith("host is not :authority"), "a request with two hosts is malformed (RFC 9113 §8.3.1)"},
 	{false, refusedWith("does not begin with a slash"), "* is only for OPTIONS (RFC 9113 §8.3.1)"},
 	{false, refusedWith("content-length"), "the length frames the body for the backend, so it must be one number, and true"},
 	{false, refusedWith("the header te", "out of place", "CONNECT with a path"), "x/net overlooks these fields if they are empty"},
