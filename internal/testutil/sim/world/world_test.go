@@ -172,9 +172,11 @@ func TestAWorldThatNeverEndsIsAFinding(t *testing.T) {
 }
 
 func TestSeedDecidesTheTimeline(t *testing.T) {
-	first, other := run(t, 1, lifeOfACluster), run(t, 2, lifeOfACluster)
-	if slices.Equal(first.Timeline, other.Timeline) {
-		t.Error("two seeds give the same timeline")
+	first := run(t, 1, lifeOfACluster)
+	differs := func(seed uint64) bool { return !slices.Equal(first.Timeline, run(t, seed, lifeOfACluster).Timeline) }
+	// This scenario has only a few timelines, so two seeds may share one.
+	if !slices.ContainsFunc([]uint64{2, 3, 4, 5, 6, 7, 8}, differs) {
+		t.Error("eight seeds give the same timeline")
 	}
 	for i, line := range run(t, 1, lifeOfACluster).Timeline {
 		if line != first.Timeline[i] {
