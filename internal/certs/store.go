@@ -13,6 +13,8 @@ import (
 	"strings"
 	"sync/atomic"
 	"time"
+
+	"github.com/kzfast/kzfast/internal/util/dn"
 )
 
 // Options names the files of a [Store]. Only File is required.
@@ -165,7 +167,7 @@ func name(c *x509.Certificate) string {
 	if names := Names(c); len(names) > 0 {
 		return strings.Join(names, " ")
 	}
-	return c.Subject.String()
+	return dn.Format(c.Subject)
 }
 
 // covering returns the certificates for host: exact matches first, then wildcards.

@@ -10,6 +10,7 @@ import (
 	"github.com/kzfast/kzfast/conf"
 	"github.com/kzfast/kzfast/internal/admin/metrics"
 	"github.com/kzfast/kzfast/internal/certs"
+	"github.com/kzfast/kzfast/internal/util/dn"
 )
 
 // View describes the certificates to operators.
@@ -22,7 +23,7 @@ func (st *Stores) View(member string) (list []api.Certificate) {
 			alias = names[0]
 		}
 		list = append(list, api.Certificate{
-			Member: member, Store: storeName(s), Alias: alias, Names: names, Subject: c.Subject.String(), Issuer: c.Issuer.String(),
+			Member: member, Store: storeName(s), Alias: alias, Names: names, Subject: dn.Format(c.Subject), Issuer: dn.Format(c.Issuer),
 			From: c.NotBefore, Until: c.NotAfter,
 		})
 		return &list[len(list)-1]
@@ -93,7 +94,7 @@ func (st *Stores) Measure(e metrics.Emitter) {
 	}
 	if s := st.Authorities.Load(); s != nil {
 		for _, c := range s.Trusted() {
-			emit("truststore", c.Subject.String(), c.NotBefore, c.NotAfter)
+			emit("truststore", dn.Format(c.Subject), c.NotBefore, c.NotAfter)
 		}
 	}
 }
