@@ -21,13 +21,13 @@ type Section struct {
 func (p *Report) Sections() (first, then []Section) {
 	section := func(k Kind, title, remedy string) Section { return Section{k, title, remedy, p.of(k)} }
 	return []Section{
-			section(Broken, "Fix first: the gateway does not start", "remedy: "),
-			section(Gone, "Not supported", "instead: "),
-			section(Look, "Needs manual changes", "remedy: "),
-		}, []Section{
-			section(Advice, "Unchanged, but could be improved", "better: "),
-			section(Same, "Rewritten with the same meaning", ""),
-		}
+		section(Broken, "Fix first: the gateway does not start", "remedy: "),
+		section(Gone, "Not supported", "instead: "),
+		section(Look, "Needs manual changes", "remedy: "),
+	}, []Section{
+		section(Advice, "Unchanged, but could be improved", "better: "),
+		section(Same, "Rewritten with the same meaning", ""),
+	}
 }
 
 // WriteText writes the report for a terminal.
