@@ -7,6 +7,9 @@ toolchain go1.27.5
 // On macOS, the keychain's CAs stay trusted when SSL_CERT_FILE or SSL_CERT_DIR is set, as in earlier releases.
 godebug x509sslcertoverrideplatform=0
 
+// TLS prefers X25519 to P-384, as in earlier releases. P-384 costs six times as much, and a round trip where a backend lacks it.
+godebug tlsdemote256ecc=0
+
 require (
 	charm.land/bubbletea/v2 v2.4.2
 	github.com/HdrHistogram/hdrhistogram-go v1.4.0
@@ -27,14 +30,14 @@ require (
 	github.com/mholt/acmez/v3 v3.2.0
 	github.com/panjf2000/gnet/v2 v2.10.2
 	github.com/pbnjay/memory v0.0.0-20210728143218-7b4eea64cf58
-	github.com/pires/go-proxyproto v0.16.0
+	github.com/pires/go-proxyproto v0.14.0 // 0.16 rejects headers that earlier releases accept: see proxyHeads
 	github.com/prometheus/client_golang v1.25.0
 	github.com/prometheus/client_model v0.6.3
 	github.com/prometheus/procfs v0.23.0
 	github.com/rogpeppe/go-internal v1.16.0
 	github.com/segmentio/asm v1.2.1
 	github.com/spf13/cobra v1.10.2
-	github.com/spf13/pflag v1.1.0
+	github.com/spf13/pflag v1.0.10 // 1.1 changes every switch in the help text, which scripts read
 	github.com/valyala/bytebufferpool v1.0.0
 	go.uber.org/goleak v1.3.0
 	go.uber.org/zap v1.28.0

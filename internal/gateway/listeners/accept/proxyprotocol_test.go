@@ -25,6 +25,9 @@ func proxyHeads() map[string]string {
 		"PROXY TCP4 198.51.100.7 10.0.0.1 4444 80\r\n":      "198.51.100.7:4444",
 		"PROXY TCP6 2001:db8::7 2001:db8::1 4444 80\r\n":    "[2001:db8::7]:4444",
 		"PROXY TCP6 ::ffff:198.51.100.7 ::1 4444 80\r\n":    "198.51.100.7:4444",
+		"PROXY TCP6 2001:db8::7 10.0.0.1 4444 80\r\n":       "[2001:db8::7]:4444", // nginx mixes the families
+		"PROXY TCP6 fe80::7%eth0 fe80::1%eth0 4444 80\r\n":  "[fe80::7]:4444",
+		"PROXY TCP4 198.51.100.7 10.0.0.1 4444 80 \r\n":     "198.51.100.7:4444",
 		"PROXY UNKNOWN\r\n":                                 "invalid AddrPort",
 		"PROXY UNKNOWN ffff::1 ffff::2 65535 65535\r\n":     "invalid AddrPort",
 		proxyHead(1, 0x11, 12, v4):                          "198.51.100.7:4444",
