@@ -204,7 +204,7 @@ func (c *contents) certificate(b block) (*x509.Certificate, error) {
 		c.skip(b.at, "the certificate is not trusted, %s", why)
 		return nil, nil
 	}
-	cert, err := x509.ParseCertificate(whole.FullBytes)
+	cert, err := parseCertificate(whole.FullBytes)
 	if err != nil {
 		c.skip(b.at, "%w: %w", errUnusable, err)
 		return nil, nil
