@@ -23,7 +23,7 @@ func TestWithTomcatReadings(t *testing.T) {
 	}
 	app, lenientPort := backend.NewApp(t), harness.Itoa(harness.FreePort())
 	app.Serve(nil, "java", "-XX:TieredStopAtLevel=1", "-cp", classpath, backend.AppFile(t, "readings/Readings.java"), app.Host, app.Port, lenientPort)
-	app.WaitFor("ready: Apache Tomcat/10.", 0, harness.Patience)
+	app.WaitFor("ready: Apache Tomcat/11.", 0, harness.Patience)
 	address := app.Host + ":" + app.Port
 	t.Run("model", func(t *testing.T) { confirmModel(t, accessmodel.Tomcat, address) })
 	t.Run("model with escaped slashes", func(t *testing.T) { confirmModel(t, accessmodel.Tomcat, app.Host+":"+lenientPort) })
