@@ -15,27 +15,22 @@ import (
 // A keep-alive client's next request succeeds after a response with which the gateway closes the connection.
 func TestReleasesRegressionsOfKeepAlive(t *testing.T) {
 	t.Parallel()
-	var list []regression
-	for _, c := range []keepAliveClient{{"node", "nodejs", "node/keepalive.js"}, {"python3", "python3", "python/keepalive.py"}} {
-		list = append(list,
-			regression{name: c.program + "-no-service", brokenIn: harness.Release180, run: c.requestAfter("/nothing", 404)},
-			regression{name: c.program + "-refused-origin", brokenIn: harness.Release180, run: c.requestAfter("/echo", 403)},
-		)
-	}
-	checkRegressions(t, list...)
+	checkRegressions(t,
+		regression{name: "no-service", brokenIn: harness.Release180, run: requestAfter("/nothing", 404)},
+		regression{name: "refused-origin", brokenIn: harness.Release180, run: requestAfter("/echo", 403)},
+	)
 }
 
-type keepAliveClient struct{ program, debianPackage, script string }
-
 // requestAfter returns a setup in which a foreign page's request for path gets status, and a valid request follows.
-func (c keepAliveClient) requestAfter(path string, status int) func(*testing.T, string) error {
+// The client is Python's, because Node's notices a FIN that has already arrived.
+func requestAfter(path string, status int) func(*testing.T, string) error {
 	return func(t *testing.T, program string) error {
 		const rounds = 20
-		interpreter := harness.Installed(t, c.program, c.debianPackage)
+		interpreter := harness.Installed(t, "python3", "python3")
 		r := harness.NewRig(t, 1)
 		r.Members[0].Program = program
 		base := "http://" + r.Run(0, harness.Svc("echo", "echo", "http", "/echo", "", corsPolicies["one origin"])).Addr()
-		out := harness.Output(t, exec.Command(interpreter, harness.Absolute(t, c.script),
+		out := harness.Output(t, exec.Command(interpreter, harness.Absolute(t, "python/keepalive.py"),
 			harness.Itoa(rounds), base+path, "http://www.example.org", base+"/echo"))
 		if !strings.HasPrefix(out, harness.Itoa(status)) {
 			t.Fatalf("%s is meant to get status %d, and gets\n%s", path, status, out)

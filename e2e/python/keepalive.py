@@ -1,4 +1,7 @@
-"""Usage: keepalive.py ROUNDS URL ORIGIN NEXT_URL. It does what node/keepalive.js does, with http.client."""
+"""Usage: keepalive.py ROUNDS URL ORIGIN NEXT_URL.
+
+Each round requests URL with that Origin and then NEXT_URL on one keep-alive connection, and prints both results.
+"""
 
 import http.client
 import sys
