@@ -7,8 +7,6 @@ import (
 	"encoding/asn1"
 	"slices"
 	"time"
-
-	"github.com/kzfast/kzfast/internal/util/dn"
 )
 
 // A Certificate is the login module of type kz:certificate. The client has shown in its TLS
@@ -62,7 +60,7 @@ func (n Name) of(c *x509.Certificate) (names []string) {
 	case OrganizationalUnit:
 		return attributes(c, 11)
 	case Subject:
-		return []string{dn.FormatSequence(subject(c))}
+		return []string{formatRDNSequence(subject(c))}
 	case DNSName:
 		return slices.Clone(c.DNSNames)
 	case EmailAddress:

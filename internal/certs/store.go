@@ -13,8 +13,6 @@ import (
 	"strings"
 	"sync/atomic"
 	"time"
-
-	"github.com/kzfast/kzfast/internal/util/dn"
 )
 
 // Options names the files of a [Store]. Only File is required.
@@ -167,7 +165,7 @@ func name(c *x509.Certificate) string {
 	if names := Names(c); len(names) > 0 {
 		return strings.Join(names, " ")
 	}
-	return dn.Format(c.Subject)
+	return c.Subject.String()
 }
 
 // covering returns the certificates for host: exact matches first, then wildcards.

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/conf"
+	"github.com/kzfast/kzfast/internal/auth"
 	"github.com/kzfast/kzfast/internal/certs"
-	"github.com/kzfast/kzfast/internal/util/dn"
 )
 
 // ListCertificates tells as text which certificate clients of each TLS accept
@@ -67,7 +67,7 @@ func ListCertificates(cfg *conf.Config) (string, error) {
 		defer trust.Close()
 		fmt.Fprintln(w, "TRUSTED\t\tUNTIL")
 		for _, c := range trust.Trusted() {
-			fmt.Fprintf(w, "%s\t\t%s\n", dn.Format(c.Subject), until(certs.Evaluate([]*x509.Certificate{c}, now), now))
+			fmt.Fprintf(w, "%s\t\t%s\n", auth.FormatDN(c.Subject), until(certs.Evaluate([]*x509.Certificate{c}, now), now))
 		}
 	}
 	w.Flush()

@@ -9,8 +9,8 @@ import (
 
 	"github.com/kzfast/kzfast/conf"
 	"github.com/kzfast/kzfast/internal/admin/metrics"
+	"github.com/kzfast/kzfast/internal/auth"
 	"github.com/kzfast/kzfast/internal/certs"
-	"github.com/kzfast/kzfast/internal/util/dn"
 )
 
 // View describes the certificates to operators.
@@ -23,7 +23,7 @@ func (st *Stores) View(member string) (list []api.Certificate) {
 			alias = names[0]
 		}
 		list = append(list, api.Certificate{
-			Member: member, Store: storeName(s), Alias: alias, Names: names, Subject: dn.Format(c.Subject), Issuer: dn.Format(c.Issuer),
+			Member: member, Store: storeName(s), Alias: alias, Names: names, Subject: auth.FormatDN(c.Subject), Issuer: auth.FormatDN(c.Issuer),
 			From: c.NotBefore, Until: c.NotAfter,
 		})
 		return &list[len(list)-1]
@@ -94,7 +94,7 @@ func (st *Stores) Measure(e metrics.Emitter) {
 	}
 	if s := st.Authorities.Load(); s != nil {
 		for _, c := range s.Trusted() {
-			emit("truststore", dn.Format(c.Subject), c.NotBefore, c.NotAfter)
+			emit("truststore", auth.FormatDN(c.Subject), c.NotBefore, c.NotAfter)
 		}
 	}
 }

@@ -1,8 +1,4 @@
-// Package dn formats the distinguished names of certificates.
-//
-// These texts are user names and metric labels, so they must not change with the Go release. Unlike package pkix, this
-// package writes the value of an attribute without a short name, such as emailAddress or DC, in hexadecimal (RFC 4514 §2.4).
-package dn
+package auth
 
 import (
 	"crypto/x509/pkix"
@@ -10,14 +6,17 @@ import (
 	"slices"
 )
 
-// Format formats the subject or issuer of a parsed certificate.
-func Format(name pkix.Name) string {
+// FormatDN formats the subject or issuer of a parsed certificate.
+//
+// These texts are user names and metric labels, so they must not change with the Go release. Unlike package pkix, it
+// writes the value of an attribute without a short name, such as emailAddress or DC, in hexadecimal (RFC 4514 §2.4).
+func FormatDN(name pkix.Name) string {
 	name.Names = encodeUnnamed(name.Names)
 	return name.String()
 }
 
-// FormatSequence formats a name with all its attributes in their original order, reversed as RFC 4514 requires.
-func FormatSequence(name pkix.RDNSequence) string {
+// formatRDNSequence is [FormatDN] for a name with all its attributes in their original order, reversed as RFC 4514 requires.
+func formatRDNSequence(name pkix.RDNSequence) string {
 	encoded := make(pkix.RDNSequence, len(name))
 	for i, set := range name {
 		encoded[i] = encodeUnnamed(set)
