@@ -10,7 +10,7 @@ import (
 )
 
 // oldReleasePattern matches the releases of a changelog, except the newest. The short form, such as 1.4, counts only after
-// the word "release", because it is also the name of a version of the defaults.
+// the word "release", because it is also a ratio or a duration.
 func oldReleasePattern(t *testing.T, changelog string) *regexp.Regexp {
 	t.Helper()
 	headings := regexp.MustCompile(`(?m)^## ((\d+\.\d+)\.\d+)$`).FindAllStringSubmatch(changelog, -1)
@@ -35,7 +35,7 @@ func TestOldReleasePattern(t *testing.T) {
 		"It needs 1.4.0.":               true,
 		"Release 1.4 ignores it":        true,
 		"kzfast_1.5.0-1_amd64.deb":      false,
-		"with defaults 1.4":             false,
+		"after 1.4 s":                   false,
 		"10.1.4.0/24 and 1.4.0.1":       false,
 	} {
 		if got := pattern.MatchString(line); got != want {

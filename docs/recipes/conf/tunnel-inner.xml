@@ -1,5 +1,5 @@
 <?xml version="1.0" encoding="UTF-8"?>
-<gateway-config xmlns="http://xmlns.kaazing.org/2016/06/gateway" xmlns:kz="urn:kzfast:config:1" kz:defaults="1.5">
+<gateway-config xmlns:kz="urn:kzfast:config:1">
 
   <!-- kzfast -D name=value gives any of these another value. -->
   <properties>
