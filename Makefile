@@ -47,7 +47,7 @@ run: build ## run one member, from conf/examples/member.xml or CONFIG
 test: ## the quick tests of every package, and an end-to-end test of each main job; offline after make deps
 	@.ci/test
 
-slow: ## what make test leaves out: slow unit tests, kzfast.js, the other end-to-end tests, the cost of inputs, a sample of the simulation, the race detector, earlier releases and the benchmark tools
+slow: ## what make test leaves out: slow unit tests, kzfast.js, the other end-to-end tests, the cost of inputs, a sample of the simulation, the race detector, the latest release and the benchmark tools
 	@.ci/test quick race unit-slow js e2e cost sample slow paths compatibility bench
 
 foreign: ## the end-to-end tests with programs of others: browsers, brokers, Kubernetes, clients in Java and Python

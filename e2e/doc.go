@@ -21,9 +21,9 @@
 // that ends; namespaces and folders of a run that was cut short are removed by
 // the next one. The logs of a failed test are printed and kept.
 //
-// The tests of compatibility build each release from git, once, into the user's cache, and
+// The tests of compatibility build the latest release from git, once, into the user's cache, and
 // run it beside this tree: its members, clients, configurations and the scripts that people have
-// written for it. harness.Releases names the commits. A case is a line in one of their lists, or
+// written for it. harness.Latest names the commit. A case is a line in one of their lists, or
 //
 //	f.Members[0].Program = harness.Latest.Program(t)
 //

@@ -147,7 +147,7 @@ func TestFullRunHasEveryStageOfTheSharedLanes(t *testing.T) {
 // A row that names a folder which has moved, or a lane which does not exist, would go unnoticed until it is needed.
 func TestGateHasNoStaleRow(t *testing.T) {
 	t.Parallel()
-	harness.Release150.Source(t) // skips the test without the history
+	harness.Latest.Source(t) // skips the test without the history
 	files := project{t, ".."}.run("git -c safe.directory='*' ls-files")
 	lanes := string(harness.ReadFile(t, "../.ci/lanes")) + string(harness.ReadFile(t, "../.ci/run"))
 	for row := range strings.Lines(string(harness.ReadFile(t, "../.ci/gate"))) {

@@ -35,7 +35,7 @@ jobs:
     steps:
       - uses: actions/checkout@v5
         with:
-          fetch-depth: 0 # earlier releases are built from the history
+          fetch-depth: 0 # the latest release is built from the history
           persist-credentials: false
       - name: Trust the checkout, which another user owns
         run: git config --system --add safe.directory '*'

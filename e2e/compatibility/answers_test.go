@@ -26,7 +26,7 @@ var asked = []string{
 	"kick service=nothing --yes", "kick service=news --yes -o json",
 }
 
-// Scripts find in the answers of this tree what they find in those of the releases: every field of
+// Scripts find in the answers of this tree what they find in those of the latest release: every field of
 // JSON, the columns of CSV in their order, and the exit status.
 func TestReleasesAnswers(t *testing.T) {
 	t.Parallel()
@@ -40,16 +40,10 @@ func TestReleasesAnswers(t *testing.T) {
 		s.Operators()
 		return s
 	}
-	var before []*scenario.Scene
-	for _, r := range chosen(harness.Operated) {
-		before = append(before, prepare(r.Program(t)))
-	}
+	before := prepare(harness.Latest.Program(t))
 	now, end := prepare(harness.Kzfast(t)), harness.Deadline()
 	for _, question := range asked {
-		was := make(map[string]bool)
-		for _, s := range before {
-			maps.Copy(was, s.Answer(question))
-		}
+		was := before.Answer(question)
 		var lost []string
 		harness.Holds(time.Until(end), func() bool { // some things take a moment until they are known
 			is := now.Answer(question)

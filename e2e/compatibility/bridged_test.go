@@ -14,13 +14,10 @@ import (
 
 const withHeartbeats = "<kz:gateway><kz:proxy.heartbeat>enabled</kz:proxy.heartbeat></kz:gateway>"
 
-// bridgedClients runs a member of this tree, and behind a plain http.proxy each the kzfast.js of this tree and of the releases.
-func bridgedClients(t *testing.T, releases ...*harness.Release) (m *harness.Member, clients []*harness.Process, removeOption func()) {
+// bridgedClients runs a member of this tree, and behind a plain http.proxy each the kzfast.js of this tree and of the latest release.
+func bridgedClients(t *testing.T) (m *harness.Member, clients []*harness.Process) {
 	harness.Need(t, harness.NodeModules)
-	r, roots := harness.NewRig(t, 1), []string{harness.Absolute(t, "..")}
-	for _, release := range releases {
-		roots = append(roots, release.Source(t))
-	}
+	r, roots := harness.NewRig(t, 1), []string{harness.Absolute(t, ".."), harness.Latest.Source(t)}
 	m = r.Members[0]
 	m.Install(harness.Kzfast(t))
 	services, ports := "", make([]string, len(roots))
@@ -33,43 +30,41 @@ func bridgedClients(t *testing.T, releases ...*harness.Release) (m *harness.Memb
 		clients = append(clients, harness.Start(t, r.Dir, "client"+harness.Itoa(i), nil,
 			"node", harness.Absolute(t, "node/bridged.js"), filepath.Join(roots[i], "client/js/kzfast.js"), "ws://"+m.Addr()+"/"+port+"/", m.IP, port))
 	}
-	wantTalking(t, clients, "heartbeat", 0)
-	return m, clients, func() { r.WriteConfig(m, services) }
+	wantTalking(t, clients)
+	return m, clients
 }
 
-// wantTalking waits until each client prints the event and an echo. None may have closed, except for that many moves.
-func wantTalking(t *testing.T, clients []*harness.Process, event string, moves int) {
+// wantTalking waits until each client prints a heartbeat and an echo. None may have closed.
+func wantTalking(t *testing.T, clients []*harness.Process) {
 	t.Helper()
 	for _, c := range clients {
-		c.WaitFor(event+"\n", c.Mark(), harness.Patience)
+		c.WaitFor("heartbeat\n", c.Mark(), harness.Patience)
 		c.WaitFor("echo\n", c.Mark(), harness.Patience)
-		if said := c.Text(0); strings.Contains(said, "wrong") || strings.Count(said, "close ") != moves || strings.Count(said, "close moved") != moves {
-			t.Fatalf("%s %s, after %d moves:\n%s", integrity.Marker, c.Name, moves, strings.NewReplacer("echo\n", "", "heartbeat\n", "").Replace(said))
+		if said := c.Text(0); strings.Contains(said, "wrong") || strings.Contains(said, "close ") {
+			t.Fatalf("%s %s:\n%s", integrity.Marker, c.Name, strings.NewReplacer("echo\n", "", "heartbeat\n", "").Replace(said))
 		}
 	}
 }
 
-// The connections outlast a reload and an upgrade. Release 1.3.0 echoes no heartbeats there, so before a rollback the
-// clients move to connections without one.
+// The connections outlast a reload, an upgrade and a rollback.
 func TestReleasesNpmClientsThroughHTTPProxy(t *testing.T) {
 	t.Parallel()
-	old, now := harness.Release130.Program(t), harness.Kzfast(t)
-	m, clients, removeOption := bridgedClients(t, since110...)
+	old, now := harness.Latest.Program(t), harness.Kzfast(t)
+	m, clients := bridgedClients(t)
 	m.Reload()
-	wantTalking(t, clients, "heartbeat", 0)
+	wantTalking(t, clients)
 	m.ReplaceProgram()
 	m.Reload()
-	wantTalking(t, clients, "heartbeat", 0)
-	removeOption() // which the release does not know
+	wantTalking(t, clients)
 	m.Upgrade(now, old)
-	wantTalking(t, clients, "echo", 1)
+	wantTalking(t, clients)
 	m.Upgrade(old, now)
-	wantTalking(t, clients, "echo", 1)
+	wantTalking(t, clients)
 }
 
 func TestReleasesNpmClientsNoticeASilentHTTPProxy(t *testing.T) {
 	t.Parallel()
-	m, clients, _ := bridgedClients(t, since130...)
+	m, clients := bridgedClients(t)
 	m.Signal(syscall.SIGSTOP)
 	defer m.Signal(syscall.SIGCONT)
 	for _, c := range clients {

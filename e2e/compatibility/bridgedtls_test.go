@@ -66,9 +66,9 @@ func TestReleasesGoClientsMoveThroughHTTPProxy(t *testing.T) {
 	t.Parallel()
 	e := newTLSEdges(t, "")
 	var clients []*harness.Process
-	for _, r := range chosen(since110) {
-		clients = append(clients, harness.Start(t, e.Dir, "client-"+r.Commit, []string{"SSL_CERT_FILE=" + e.caFile},
-			r.Program(t), "client", "wss://"+e.addr+"/", "--count", "1000000", "--json", "--timeout", harness.Patience.String()))
+	for name, program := range map[string]string{"release": harness.Latest.Program(t), "tree": harness.Kzfast(t)} {
+		clients = append(clients, harness.Start(t, e.Dir, "client-"+name, []string{"SSL_CERT_FILE=" + e.caFile},
+			program, "client", "wss://"+e.addr+"/", "--count", "1000000", "--json", "--timeout", harness.Patience.String()))
 	}
 	wantEchoes := func() {
 		t.Helper()
@@ -131,21 +131,4 @@ func TestSignalsOverTLSOutlastUpgrades(t *testing.T) {
 	expect(0x00, long)
 	expect(0x80, "last")
 	expect(0x81, move)
-}
-
-// With a heartbeat, kzfast.js would give up on a slow message that arrives through release 1.3.0.
-func TestOldDefaultsOfferNoHeartbeatThroughHTTPProxy(t *testing.T) {
-	t.Parallel()
-	e := newTLSEdges(t, "")
-	ws, _, err := harness.Knock(harness.DialerOverTLS(t, e.caFile), e.addr, "wss://"+e.addr+"/?.kl=Y&.kh=k3v9&.kmove=k3v9")
-	if err != nil || ws == nil {
-		t.Fatalf("no WebSocket: %v", err)
-	}
-	defer ws.Close()
-	e.Members[0].Command("drain")
-	for _, want := range []string{"\uf0ffN", "\uf0ffMk3v9"} {
-		if _, got, err := ws.RawFrame(); string(got) != want {
-			t.Fatalf("got %q, %v; want %q", got, err, want)
-		}
-	}
 }

@@ -4,8 +4,6 @@ package compatibility
 
 import (
 	"encoding/json"
-	"errors"
-	"io/fs"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -23,10 +21,7 @@ import (
 // this tree are drained and killed.
 func TestReleasesGoClient(t *testing.T) {
 	t.Parallel()
-	besideEach(t, since110, keepTalking)
-}
-
-func keepTalking(t *testing.T, old string) {
+	old := harness.Latest.Program(t)
 	f := harness.PublicFleet(t)
 	var clients []*harness.Process
 	for name, inBand := range map[string]string{"directive": "--in-band=true", "302": "--in-band=false"} {
@@ -70,24 +65,22 @@ func keepTalking(t *testing.T, old string) {
 	}
 }
 
-// So does the npm package of each release, and a program that was written for one goes on with this
+// So does the npm package of the release, and a program that was written for it goes on with this
 // tree's package in its place.
 func TestReleasesNpmClient(t *testing.T) {
 	t.Parallel()
-	for _, r := range chosen(harness.Releases) {
-		for name, ours := range map[string]bool{"its package": false, "our package": true} {
-			t.Run(r.Commit+" with "+name, func(t *testing.T) {
-				t.Parallel()
-				harness.KeepsConnected(t, filepath.Join(r.Scripts(t, ours), "e2e/node/client.js"))
-			})
-		}
+	for name, ours := range map[string]bool{"its package": false, "our package": true} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			harness.KeepsConnected(t, filepath.Join(harness.Latest.Scripts(t, ours), "e2e/node/client.js"))
+		})
 	}
 }
 
-// The program in the README of the first release's npm package runs as it stands there.
+// The program in the README of the latest release's npm package runs as it stands there.
 func TestReleasesNpmReadme(t *testing.T) {
 	t.Parallel()
-	f, folder := harness.PublicFleet(t), filepath.Join(harness.Releases[0].Scripts(t, true), "client/js")
+	f, folder := harness.PublicFleet(t), filepath.Join(harness.Latest.Scripts(t, true), "client/js")
 	_, program, _ := strings.Cut(string(harness.ReadFile(t, filepath.Join(folder, "README.md"))), "```js\n")
 	program, _, _ = strings.Cut(program, "```")
 	program = strings.ReplaceAll(program, "wss://gateway.example.com/echo", f.URI())
@@ -101,37 +94,17 @@ func TestReleasesNpmReadme(t *testing.T) {
 	}
 }
 
-// This tree's npm package passes the tests that each release had for its own. Some list all that the client adds to a URL:
-// they are told of .kpos, .kresume and .kh=progress.
+// This tree's npm package passes the tests that the latest release had for its own.
 func TestReleasesNpmTests(t *testing.T) {
 	t.Parallel()
-	adds := strings.NewReplacer(`|kback)=\w+`, `|kback|kpos)=\w*`, `\.kmove=i{16}$/`, `\.kmove=i{16}&\.kpos=$/`,
-		`(kh|`, `(kh|kresume|`, `\.kh=i{16}&`, `\.kh=i{16}&\.kresume=i{16}&`)
-	for _, r := range chosen(harness.Releases) {
-		t.Run(r.Commit, func(t *testing.T) {
-			t.Parallel()
-			cmd := exec.Command(harness.Installed(t, "node", "nodejs"), "--test", "test/kzfast.test.js")
-			cmd.Dir = filepath.Join(r.Scripts(t, true), "client/js")
-			for _, name := range []string{"test/server.js", "test/kzfast.test.js"} {
-				file := filepath.Join(cmd.Dir, name)
-				text := string(harness.ReadFile(t, file))
-				if !strings.Contains(text, "kresume") { // else it knows both
-					text = adds.Replace(text)
-				}
-				text = strings.ReplaceAll(text, `\.kh=i{16}&\.kresume`, `\.kh=i{16}&\.kh=progress&\.kresume`)
-				text = strings.ReplaceAll(text, `[1013, 'login=1']`, `[1013, 'gwha-a=m1; login=1']`) // only 1.7.0 drops that cookie
-				if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
-					t.Fatal(err)
-				}
-			}
-			if out, err := cmd.CombinedOutput(); err != nil {
-				t.Errorf("%v\n%s", err, out)
-			}
-		})
+	cmd := exec.Command(harness.Installed(t, "node", "nodejs"), "--test", "test/kzfast.test.js")
+	cmd.Dir = filepath.Join(harness.Latest.Scripts(t, true), "client/js")
+	if out, err := cmd.CombinedOutput(); err != nil {
+		t.Errorf("%v\n%s", err, out)
 	}
 }
 
-// A page or a program that was written for the npm package of any release finds all it uses in this
+// A page or a program that was written for the npm package of the latest release finds all it uses in this
 // tree's.
 func TestReleasesNpmPackage(t *testing.T) {
 	t.Parallel()
@@ -141,15 +114,10 @@ func TestReleasesNpmPackage(t *testing.T) {
 	}
 	for _, file := range []string{"kzfast.js", "dist/kzfast.cjs"} {
 		is := offers(filepath.Join("../client/js", file))
-		for _, r := range chosen(harness.Releases) {
-			was := filepath.Join(r.Source(t), "client/js", file)
-			if _, err := os.Stat(was); errors.Is(err, fs.ErrNotExist) && r == harness.Releases[0] {
-				continue // it had no such file
-			}
-			for _, name := range offers(was) {
-				if !slices.Contains(is, name) {
-					t.Errorf("%s has no more %s, which %s had", file, name, r.Commit)
-				}
+		was := filepath.Join(harness.Latest.Source(t), "client/js", file)
+		for _, name := range offers(was) {
+			if !slices.Contains(is, name) {
+				t.Errorf("%s has no more %s, which %s had", file, name, harness.Latest.Commit)
 			}
 		}
 	}
@@ -168,32 +136,30 @@ func TestReleasesNpmPackage(t *testing.T) {
 	}
 }
 
-// What was written in TypeScript for any release compiles.
+// What was written in TypeScript for the latest release compiles.
 func TestReleasesNpmTypes(t *testing.T) {
 	t.Parallel()
 	compiler := "../client/js/node_modules/.bin/tsc"
 	if _, err := os.Stat(compiler); err != nil {
 		t.Skip("the packages of client/js are not installed: make deps")
 	}
-	for _, r := range chosen(harness.Releases) {
-		dir := harness.TestFolder(t)
-		was := harness.ReadFile(t, filepath.Join(r.Source(t), "client/js/kzfast.d.ts"))
-		program := `import * as was from './was.js';
+	dir := harness.TestFolder(t)
+	was := harness.ReadFile(t, filepath.Join(harness.Latest.Source(t), "client/js/kzfast.d.ts"))
+	program := `import * as was from './was.js';
 import * as is from './is.js';
 export const all: typeof was = is;
 type Has<Is, Was> = [keyof Was] extends [keyof Is] ? true : never;
 `
-		for _, m := range regexp.MustCompile(`(?m)^export interface (\w+)`).FindAllSubmatch(was, -1) {
-			program += strings.ReplaceAll("export const has_X: Has<is.X, was.X> = true;\n", "X", string(m[1]))
+	for _, m := range regexp.MustCompile(`(?m)^export interface (\w+)`).FindAllSubmatch(was, -1) {
+		program += strings.ReplaceAll("export const has_X: Has<is.X, was.X> = true;\n", "X", string(m[1]))
+	}
+	for name, text := range map[string][]byte{"was.d.ts": was, "is.d.ts": harness.ReadFile(t, "../client/js/kzfast.d.ts"), "program.ts": []byte(program)} {
+		if err := os.WriteFile(filepath.Join(dir, name), text, 0o600); err != nil {
+			t.Fatal(err)
 		}
-		for name, text := range map[string][]byte{"was.d.ts": was, "is.d.ts": harness.ReadFile(t, "../client/js/kzfast.d.ts"), "program.ts": []byte(program)} {
-			if err := os.WriteFile(filepath.Join(dir, name), text, 0o600); err != nil {
-				t.Fatal(err)
-			}
-		}
-		if out, err := exec.Command(compiler, "--strict", "--noEmit", "--target", "es2022", "--lib", "es2022,dom", "--types", "", "--module", "esnext",
-			"--moduleResolution", "bundler", filepath.Join(dir, "program.ts")).CombinedOutput(); err != nil {
-			t.Errorf("%s: %v\n%s\n%s", r.Commit, err, out, program)
-		}
+	}
+	if out, err := exec.Command(compiler, "--strict", "--noEmit", "--target", "es2022", "--lib", "es2022,dom", "--types", "", "--module", "esnext",
+		"--moduleResolution", "bundler", filepath.Join(dir, "program.ts")).CombinedOutput(); err != nil {
+		t.Errorf("%s: %v\n%s\n%s", harness.Latest.Commit, err, out, program)
 	}
 }

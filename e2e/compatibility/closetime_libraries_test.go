@@ -19,32 +19,32 @@ import (
 // An echoClient connects to a URI and does what node/closing.js does. The function that it returns waits for its close event.
 type echoClient func(t *testing.T, uri string) (awaitClosed func())
 
-func TestWithWsClosesAsFastAs150(t *testing.T) {
+func TestWithWsClosesAsFastAsBefore(t *testing.T) {
 	t.Parallel()
 	harness.Need(t, harness.NodeModules)
-	echoProcess(nil, "node", harness.Absolute(t, "node/closing.js")).compareWith150(t)
+	echoProcess(nil, "node", harness.Absolute(t, "node/closing.js")).compareWithRelease(t)
 }
 
-func TestWithWebsocketsClosesAsFastAs150(t *testing.T) {
+func TestWithWebsocketsClosesAsFastAsBefore(t *testing.T) {
 	t.Parallel()
 	packages, err := harness.PythonPackages()
 	if err != nil {
 		t.Skip(err)
 	}
-	echoProcess([]string{"PYTHONPATH=" + packages, "PYTHONDONTWRITEBYTECODE=1"}, "python3", harness.Absolute(t, "python/closing.py")).compareWith150(t)
+	echoProcess([]string{"PYTHONPATH=" + packages, "PYTHONDONTWRITEBYTECODE=1"}, "python3", harness.Absolute(t, "python/closing.py")).compareWithRelease(t)
 }
 
-func TestWithGorillaClosesAsFastAs150(t *testing.T) {
+func TestWithGorillaClosesAsFastAsBefore(t *testing.T) {
 	t.Parallel()
 	harness.Need(t, func() error { return harness.Kit().Golang })
-	echoProcess(nil, harness.GoLibraries(), "gorilla-closing").compareWith150(t)
+	echoProcess(nil, harness.GoLibraries(), "gorilla-closing").compareWithRelease(t)
 }
 
-func TestWithChromiumClosesAsFastAs150(t *testing.T) {
+func TestWithChromiumClosesAsFastAsBefore(t *testing.T) {
 	t.Parallel()
 	page := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, "<!doctype html>") }))
 	t.Cleanup(page.Close)
-	echoInTab(chrome.Browser(t, ""), page.URL).compareWith150(t)
+	echoInTab(chrome.Browser(t, ""), page.URL).compareWithRelease(t)
 }
 
 func echoProcess(env []string, argv ...string) echoClient {
@@ -79,8 +79,8 @@ func echoInTab(browser context.Context, pageURL string) echoClient {
 	}
 }
 
-// compareWith150 measures until both the client and the backend have seen the end, or until the gateway has exited.
-func (connect echoClient) compareWith150(t *testing.T) {
+// compareWithRelease measures until both the client and the backend have seen the end, or until the gateway has exited.
+func (connect echoClient) compareWithRelease(t *testing.T) {
 	for name, end := range map[string]func(*harness.Member, *closeEnd){
 		"client closes": func(_ *harness.Member, backend *closeEnd) {
 			backend.Write(backend.frame(harness.OpText, []byte("close")))
@@ -110,6 +110,6 @@ func (connect echoClient) compareWith150(t *testing.T) {
 				end(m, backend)
 				awaitClosed()
 			})
-		}).compareWith150)
+		}).compareWithRelease)
 	}
 }

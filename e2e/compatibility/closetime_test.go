@@ -23,13 +23,13 @@ const (
 // A closeTimer sets up a session through program, ends it, and returns how long the end took.
 type closeTimer func(t *testing.T, program string) time.Duration
 
-func (measure closeTimer) compareWith150(t *testing.T) {
+func (measure closeTimer) compareWithRelease(t *testing.T) {
 	t.Parallel()
-	old := measure(t, harness.Release150.Program(t))
+	old := measure(t, harness.Latest.Program(t))
 
 	for range closeAttempts {
 		took := measure(t, harness.Kzfast(t))
-		t.Logf("this tree takes %v, and 1.5.0 %v", took.Round(10*time.Millisecond), old.Round(10*time.Millisecond))
+		t.Logf("this tree takes %v, and the release %v", took.Round(10*time.Millisecond), old.Round(10*time.Millisecond))
 		if took <= old+closeTolerance {
 			return
 		}
@@ -50,8 +50,8 @@ func timeStop(m *harness.Member) time.Duration {
 	})
 }
 
-// With nothing undelivered, no close or stop takes longer than in 1.5.0, which waited for no delivery.
-func TestReleasesCloseAsFastAs150(t *testing.T) {
+// With nothing undelivered, no close or stop takes longer than in the latest release.
+func TestReleasesCloseAsFastAsBefore(t *testing.T) {
 	t.Parallel()
 	idle, frozen, ticker := closePeer{"ws", (*closeEnd).readToEnd}, closePeer{"ws", func(*closeEnd) {}}, closePeer{"ws", (*closeEnd).tick}
 	idleTCP, stubbornTCP := closePeer{"tcp", (*closeEnd).readToEnd}, closePeer{"tcp", (*closeEnd).neverClose}
@@ -63,25 +63,15 @@ func TestReleasesCloseAsFastAs150(t *testing.T) {
 		"TCP that never closes, with TCP": {stubbornTCP, idleTCP},
 	} {
 		asClient, asBackend := closeSetup{pair.subject, pair.other}, closeSetup{pair.other, pair.subject}
-		t.Run("client is "+name+"/stop", closeTimer(asClient.timeStop).compareWith150)
+		t.Run("client is "+name+"/stop", closeTimer(asClient.timeStop).compareWithRelease)
 		if pair.other.scheme != "tcp" { // whose half-close is passed on, and ends nothing
-			t.Run("client is "+name+"/backend closes", closeTimer(asClient.timeBackendClose).compareWith150)
-			t.Run("backend is "+name+"/client closes", closeTimer(asBackend.timeClientClose).compareWith150)
+			t.Run("client is "+name+"/backend closes", closeTimer(asClient.timeBackendClose).compareWithRelease)
+			t.Run("backend is "+name+"/client closes", closeTimer(asBackend.timeClientClose).compareWithRelease)
 		}
-		switch name {
-		case "idle":
-		case "TCP that never closes":
-			t.Run("backend is "+name+"/stop", closeTimer(asBackend.timeStopAfterReplyTime).compareWith150)
-		default:
-			t.Run("backend is "+name+"/stop", closeTimer(asBackend.timeStop).compareWith150)
+		if name != "idle" {
+			t.Run("backend is "+name+"/stop", closeTimer(asBackend.timeStop).compareWithRelease)
 		}
 	}
-}
-
-// timeStopAfterReplyTime is timeStop without the 15 s that the TCP backend of a WebSocket has for its last message. The
-// gateway cannot tell a backend that never closes from one that has yet to read that message.
-func (s closeSetup) timeStopAfterReplyTime(t *testing.T, program string) time.Duration {
-	return max(s.timeStop(t, program)-15*time.Second, 0)
 }
 
 // A closePeer is a kind of client or backend.

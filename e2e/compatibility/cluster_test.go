@@ -12,17 +12,14 @@ import (
 // and on the way back.
 func TestReleasesInOneCluster(t *testing.T) {
 	t.Parallel()
-	besideEach(t, since110, inOneCluster)
-}
-
-func inOneCluster(t *testing.T, old string) {
+	old := harness.Latest.Program(t)
 	for _, c := range []struct {
 		name     string
 		programs []string // of the members; "" is that of this tree
 		discover harness.Discovery
 		open     bool // there is no key
 	}{
-		{name: "one of each release", programs: []string{old, "", harness.Release100.Program(t)}},
+		{name: "two have the old release", programs: []string{old, "", old}},
 		{name: "one has the old release", programs: []string{"", old, ""}, discover: harness.Multicast},
 		{name: "without a key", programs: []string{old, ""}, open: true},
 	} {

@@ -3,6 +3,7 @@
 package compatibility
 
 import (
+	"errors"
 	"maps"
 	"os/exec"
 	"path/filepath"
@@ -14,19 +15,17 @@ import (
 	"github.com/kzfast/kzfast/e2e/harness"
 )
 
-// Every command of the releases is there, with its flags, their short forms and their defaults.
+// Every command of the latest release is there, with its flags, their short forms and their defaults.
 func TestReleasesFlags(t *testing.T) {
 	t.Parallel()
 	is := flags(t, harness.Kzfast(t))
-	for _, r := range chosen(harness.Releases) {
-		was := flags(t, r.Program(t))
-		if len(was) < 30 {
-			t.Errorf("%s has %d flags only", r.Commit, len(was))
-		}
-		for _, f := range slices.Sorted(maps.Keys(was)) {
-			if !is[f] {
-				t.Errorf("there is no more %s of %s", f, r.Commit)
-			}
+	was := flags(t, harness.Latest.Program(t))
+	if len(was) < 30 {
+		t.Errorf("%s has %d flags only", harness.Latest.Commit, len(was))
+	}
+	for _, f := range slices.Sorted(maps.Keys(was)) {
+		if !is[f] {
+			t.Errorf("there is no more %s of %s", f, harness.Latest.Commit)
 		}
 	}
 }
@@ -63,62 +62,42 @@ var commandLines = []string{
 	"client", "client nonsense", "client ws://127.0.0.1:9/ --message hello --timeout 1ms", "client ws://127.0.0.1:9/ -n 1 -r 1 -q --json --timeout 1ms",
 	"demo nonsense", "demo --clients -1", "profile", "profile nowhere",
 	"certs {samples}/good-empty.xml", "new - --behind echo --front ws://127.0.0.1:8080/",
-	"migrate {samples}/vendor/gateway-config.xml -o -", "migrate {samples}/legacy/gateway-config.xml -o -", // moved in 1.6.0
+	"migrate {samples}/legacy/gateway-config.xml -o -",
 	"healthcheck --socket nowhere.sock", "members --nonsense", "members --socket nowhere.sock", "alarms --socket nowhere.sock",
 }
 
 // Scripts that look at the exit status go on as they did.
 func TestReleasesExitStatus(t *testing.T) {
 	t.Parallel()
-	for _, r := range chosen(harness.Releases) {
-		samples := filepath.Join(r.Source(t), "conf/testdata")
-		status := func(program, line string) (int, string) {
-			cmd := exec.Command(program, strings.Fields(strings.ReplaceAll(line, "{samples}", samples))...)
-			cmd.Dir = t.TempDir()
-			out, _ := cmd.CombinedOutput()
-			return cmd.ProcessState.ExitCode(), string(out)
-		}
-		_, help := status(r.Program(t), "help")
-		for _, line := range commandLines {
-			if command, _, _ := strings.Cut(line, " "); regexp.MustCompile(`^[a-z]+$`).MatchString(command) && command != "nonsense" &&
-				!strings.Contains(help, "\n  "+command+" ") {
-				continue // it is younger than the release
-			}
-			was, said := status(r.Program(t), line)
-			if is, says := status(harness.Kzfast(t), line); is != was {
-				t.Errorf("kzfast %s ended with %d in %s and ends with %d; it said\n%s\nand says\n%s", line, was, r.Commit, is, said, says)
-			}
+	samples := filepath.Join(harness.Latest.Source(t), "conf/testdata")
+	status := func(program, line string) (int, string) {
+		cmd := exec.Command(program, strings.Fields(strings.ReplaceAll(line, "{samples}", samples))...)
+		cmd.Dir = t.TempDir()
+		out, _ := cmd.CombinedOutput()
+		return cmd.ProcessState.ExitCode(), string(out)
+	}
+	for _, line := range commandLines {
+		was, said := status(harness.Latest.Program(t), line)
+		if is, says := status(harness.Kzfast(t), line); is != was {
+			t.Errorf("kzfast %s ended with %d in %s and ends with %d; it said\n%s\nand says\n%s", line, was, harness.Latest.Commit, is, said, says)
 		}
 	}
 }
-
-// guideSections are prose that 1.1.0 printed before the tables of options, and that belongs to the guides.
-var guideSections = []string{"Several back ends", "Clients that stay when a back end restarts"}
 
 // What a configuration could name it can name, by the tables of the command that printed them in
 // the release. For 'kzfast services' that was, and is, where no gateway runs.
 func TestReleasesTables(t *testing.T) {
 	t.Parallel()
-	for _, r := range chosen(harness.Releases) {
-		printed := 0
-		for _, command := range []string{"services", "types"} {
-			was, err := withoutGateways(t, r.Program(t), command)
-			if err != nil {
-				continue
-			}
-			printed++
-			is, err := withoutGateways(t, harness.Kzfast(t), command)
-			if err != nil {
-				t.Errorf("kzfast %s: %v", command, err)
-			}
-			for row := range was {
-				if !is[row] && !slices.ContainsFunc(guideSections, func(s string) bool { return strings.HasPrefix(row, s) }) {
-					t.Errorf("kzfast %s has no more %s of %s", command, row, r.Commit)
-				}
-			}
+	for _, command := range []string{"services", "types"} {
+		was, wasErr := withoutGateways(t, harness.Latest.Program(t), command)
+		is, err := withoutGateways(t, harness.Kzfast(t), command)
+		if err := errors.Join(wasErr, err); err != nil || len(was) == 0 {
+			t.Errorf("kzfast %s: %d rows, %v", command, len(was), err)
 		}
-		if printed == 0 {
-			t.Errorf("%s prints no tables", r.Commit)
+		for row := range was {
+			if !is[row] {
+				t.Errorf("kzfast %s has no more %s of %s", command, row, harness.Latest.Commit)
+			}
 		}
 	}
 }

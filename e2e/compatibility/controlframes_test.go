@@ -42,27 +42,22 @@ func serveCompressedEcho(raw net.Conn) {
 	}
 }
 
-// An upgrade keeps all connections that forward control frames and compression. A rollback to 1.4.0 ends only the sessions
-// whose compressed messages it could not replay. Neither leaves a Ping unanswered.
+// An upgrade and a rollback keep all connections that forward control frames and compression, and leave no Ping unanswered.
 func TestReleasesKeepForwardedFrames(t *testing.T) {
 	t.Parallel()
-	now, old, r := harness.Kzfast(t), harness.Release140.Program(t), harness.NewRig(t, 1)
+	now, old, r := harness.Kzfast(t), harness.Latest.Program(t), harness.NewRig(t, 1)
 	m, c := r.Members[0], &graceCluster{Rig: r}
 	m.Install(now)
 	backend := harness.NewServer(t, m.IP, serveCompressedEcho)
-	config := func(isNew bool) (xml string) {
-		for name, property := range map[string][]string{
-			"plain": {"kz:handover", "never"}, "grace": {"kz:client.grace", "5 minutes"}, "handover": {"kz:handover", "any-end"},
-		} {
-			options := harness.Elements("connect-options", harness.Elements("kz:connect.request", "client"))
-			if isNew {
-				property, options = append(property, "kz:control.frames", "forward"), options+harness.Options("kz:ws.compression", "back-end")
-			}
-			xml += harness.Svc(name, "proxy", "ws", "/"+name, harness.Elements("connect", "ws://"+backend.Addr+"/"), harness.Props(property...)+options)
-		}
-		return xml
+	var xml string
+	for name, property := range map[string][]string{
+		"plain": {"kz:handover", "never"}, "grace": {"kz:client.grace", "5 minutes"}, "handover": {"kz:handover", "any-end"},
+	} {
+		options := harness.Elements("connect-options", harness.Elements("kz:connect.request", "client"))
+		property, options = append(property, "kz:control.frames", "forward"), options+harness.Options("kz:ws.compression", "back-end")
+		xml += harness.Svc(name, "proxy", "ws", "/"+name, harness.Elements("connect", "ws://"+backend.Addr+"/"), harness.Props(property...)+options)
 	}
-	r.Run(0, config(true))
+	r.Run(0, xml)
 
 	type way struct {
 		service  string
@@ -94,15 +89,10 @@ func TestReleasesKeepForwardedFrames(t *testing.T) {
 		if first, payload, err := pinger.RawFrame(); first&0xf != harness.OpText || err != nil {
 			t.Fatalf("got the frame %#x %q, %v; want the echo", first, payload, err)
 		}
-		r.WriteConfig(m, config(next == now))
 		m.Upgrade(now, next)
 		_ = pinger.SetDeadline(harness.Deadline())
 		if first, payload, err := pinger.RawFrame(); first&0xf != byte(wsproto.OpPong) || string(payload) != "pending" {
 			t.Fatalf("got the frame %#x %q, %v; want the Pong", first, payload, err)
-		}
-		if next == old {
-			c.wantClose(conns[way{"grace", true}], wsproto.CodeServiceRestart, false)
-			delete(conns, way{"grace", true})
 		}
 		path.cut(m)
 		for _, conn := range conns {

@@ -74,21 +74,7 @@ func (d deployment) compare(t *testing.T, program string) (failures []string) {
 		t.Fatalf("the release does not run the deployment as intended:\n%s", &text)
 	}
 	is := d.observe(t, program)
-	dropAddedCloseHeaders(was, is)
 	return compareResults(was, is, corrections[d.name])
-}
-
-// dropAddedCloseHeaders removes "Connection: close" from each 400, 403 and 404 in is that differs from was in nothing else.
-// 1.8.0 closed the connection after these responses without saying so.
-func dropAddedCloseHeaders(was, is results) {
-	if harness.Latest != harness.Release180 {
-		return
-	}
-	for _, d := range differences(was, is) {
-		if d.was == "" && d.is == "Connection: close" && slices.Contains([]string{"status 400", "status 403", "status 404"}, is[d.input][0]) {
-			is[d.input] = was[d.input]
-		}
-	}
 }
 
 // A host runs one deployment with one program. Its network namespace has no route out, so any port is free, and

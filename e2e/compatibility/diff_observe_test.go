@@ -109,9 +109,6 @@ func (o observer) observe(t *testing.T, s appScenario, m mix) results {
 
 func (o observer) run(t *testing.T, s appScenario, m mix) results {
 	g := &webapp.Gateway{Program: m.gateway.gateway(t), Options: s.setup.options, File: s.setup.file, Defaults: s.defaults}
-	if m.gateway.Release == harness.Release130 {
-		g.Defaults = "" // it has no versions
-	}
 	if !s.app.isIrregular {
 		g.Metrics = documentedMetrics(t, version{harness.Latest})
 	}

@@ -29,14 +29,10 @@ const (
 	readPerStep = 700 << 10
 )
 
-// Downloads in flight go through an upgrade from a release and the rollback to it, whichever release began them.
+// Downloads in flight go through an upgrade from the latest release and the rollback to it, whichever release began them.
 func TestReleasesUpgradeKeepsDownloads(t *testing.T) {
 	t.Parallel()
-	besideEach(t, since120, upgradeKeepsDownloads)
-}
-
-func upgradeKeepsDownloads(t *testing.T, old string) {
-	now := harness.Kzfast(t)
+	old, now := harness.Latest.Program(t), harness.Kzfast(t)
 	s := newDownloadSite(t, old)
 	var all []*download
 	for _, way := range []struct{ from, to string }{{old, now}, {now, old}, {old, now}} {
@@ -54,14 +50,10 @@ func upgradeKeepsDownloads(t *testing.T, old string) {
 	}
 }
 
-// So do transfers that use sendfile and splice, which 1.2.0 copies.
+// So do transfers that use sendfile and splice.
 func TestReleasesUpgradeKeepsBulkTransfers(t *testing.T) {
 	t.Parallel()
-	besideEach(t, since120, upgradeKeepsBulkTransfers)
-}
-
-func upgradeKeepsBulkTransfers(t *testing.T, old string) {
-	now := harness.Kzfast(t)
+	old, now := harness.Latest.Program(t), harness.Kzfast(t)
 	r := harness.NewRig(t, 1)
 	m := r.Members[0]
 	m.Install(now)

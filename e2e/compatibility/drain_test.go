@@ -11,10 +11,7 @@ import (
 
 func TestReleasesTakeTheClientsOfADrainWithoutABalancer(t *testing.T) {
 	t.Parallel()
-	besideEach(t, since130, takeClientsWithoutABalancer)
-}
-
-func takeClientsWithoutABalancer(t *testing.T, old string) {
+	old := harness.Latest.Program(t)
 	r := harness.NewRig(t, 2)
 	m := r.Members[0]
 	m.Install(harness.Kzfast(t))

@@ -16,19 +16,17 @@ import (
 	"github.com/kzfast/kzfast/e2e/harness"
 )
 
-// A program that was written for package client of any release compiles with this tree's: each
+// A program that was written for package client of the latest release compiles with this tree's: each
 // name is there, with its type. The test compiles packages, so it does not run in parallel.
 func TestReleasesGoPackage(t *testing.T) {
 	is := exported(t, "..")
-	for _, r := range chosen(harness.Releases) {
-		was := exported(t, r.Source(t))
-		if len(was) < 50 {
-			t.Errorf("package client of %s has %d names only", r.Commit, len(was))
-		}
-		for name, kind := range was {
-			if is[name] != kind {
-				t.Errorf("client.%s was %s in %s and is %q", name, kind, r.Commit, is[name])
-			}
+	was := exported(t, harness.Latest.Source(t))
+	if len(was) < 50 {
+		t.Errorf("package client of %s has %d names only", harness.Latest.Commit, len(was))
+	}
+	for name, kind := range was {
+		if is[name] != kind {
+			t.Errorf("client.%s was %s in %s and is %q", name, kind, harness.Latest.Commit, is[name])
 		}
 	}
 }

@@ -32,7 +32,7 @@ var moreToSay = []harness.Change{
 
 // Members of the next release, which says more in every format, are one cluster with those of this one.
 //
-//ci:not-latest
+//ci:slow
 func TestReleasesLaterMembers(t *testing.T) {
 	buildThenParallel(t, withMoreFields)
 	now, later := harness.Kzfast(t), withMoreFields.program
@@ -54,7 +54,7 @@ func TestReleasesLaterMembers(t *testing.T) {
 
 // A member is refused for its release. Operators hear of it within seconds, with both releases and what to do.
 //
-//ci:not-latest
+//ci:slow
 func TestReleasesRefused(t *testing.T) {
 	byFormat := map[string]*laterRelease{
 		"metadata":        withFormat("99.5.0", "Metadata", 2),

@@ -5,6 +5,7 @@ package compatibility
 import (
 	"testing"
 
+	"github.com/kzfast/kzfast/e2e/harness"
 	"github.com/kzfast/kzfast/e2e/harness/scenario"
 )
 
@@ -12,10 +13,7 @@ import (
 // other release without a request to the login server.
 func TestReleasesShareLogins(t *testing.T) {
 	t.Parallel()
-	besideEach(t, since110, shareLogins)
-}
-
-func shareLogins(t *testing.T, old string) {
+	old := harness.Latest.Program(t)
 	for name, programs := range map[string][]string{
 		"the old release is killed": {"", old, ""},
 		"the new release is killed": {old, "", old},

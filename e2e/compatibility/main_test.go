@@ -1,6 +1,6 @@
 //go:build linux
 
-// Package compatibility tests this tree beside the released programs, their clients and their configurations.
+// Package compatibility tests this tree beside the latest release, its clients and its configurations.
 package compatibility
 
 import (
@@ -12,10 +12,10 @@ import (
 )
 
 // A build can take minutes and starves the tests beside it, so nothing is built while a test's deadline runs. TestMain
-// builds the releases and this tree, and [buildThenParallel] builds the later releases.
+// builds the latest release and this tree, and [buildThenParallel] builds the later releases.
 func TestMain(m *testing.M) {
 	harness.Main(func() int {
-		if err := harness.BuildReleasesAndTree(); err != nil {
+		if err := harness.BuildReleaseAndTree(); err != nil {
 			fmt.Fprintln(os.Stderr, err)
 			return 1
 		}

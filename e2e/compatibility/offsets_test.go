@@ -16,10 +16,10 @@ import (
 	"github.com/kzfast/kzfast/internal/testutil/integrity"
 )
 
-// Release 1.3.0 knows neither compressed streams nor acknowledgements, but continues such a stream.
+// A compressed resumable stream continues after a rollback and after an upgrade.
 func TestReleasesContinueACompressedStream(t *testing.T) {
 	t.Parallel()
-	old, now := harness.Release130.Program(t), harness.Kzfast(t)
+	old, now := harness.Latest.Program(t), harness.Kzfast(t)
 	parts := make(chan []byte, 1)
 	backend := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Content-Type", "application/octet-stream")

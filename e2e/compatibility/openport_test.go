@@ -12,11 +12,11 @@ import (
 	"github.com/kzfast/kzfast/internal/admin/api"
 )
 
-// A cluster of f95c439 on public addresses, which had no key, starts again from the same files. It takes nobody
+// A cluster of the latest release on public addresses, without a key, starts again from the same files. It takes nobody
 // whom they do not name, and says so.
 func TestReleasesOnPublicAddresses(t *testing.T) {
 	t.Parallel()
-	old := harness.Releases[0].Program(t)
+	old := harness.Latest.Program(t)
 	f := harness.NewFleet(t, harness.FleetSpec{Members: 3, Lab: harness.NewLabAt(t, 3, "203.0.113", 1), Env: []string{"GOMAXPROCS=1"}})
 	named, other := f.Members[:2], f.Members[2]
 	for i, m := range named {

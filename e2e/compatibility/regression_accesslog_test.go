@@ -20,13 +20,13 @@ import (
 func TestReleasesRegressionAccessLog(t *testing.T) {
 	t.Parallel()
 	checkRegressions(t,
-		regression{name: "full in another user's folder", brokenIn: harness.Release160, run: fullLogInForeignFolder},
-		regression{name: "full and mounted", brokenIn: harness.Release160, run: fullMountedLog},
-		regression{name: "full behind a link", brokenIn: harness.Release160, run: fullLinkedLog},
-		regression{name: "full standard output", brokenIn: harness.Release160, run: fullStandardOutput},
-		regression{name: "mode after SIGUSR1", brokenIn: harness.Release160, run: modeAfterReopen},
-		regression{name: "truncated after SIGUSR1", brokenIn: harness.Release160, run: truncateAfterReopen},
-		regression{name: "syslog socket", brokenIn: harness.Release160, run: checkSyslogSocket},
+		regression{name: "full in another user's folder", run: fullLogInForeignFolder},
+		regression{name: "full and mounted", run: fullMountedLog},
+		regression{name: "full behind a link", run: fullLinkedLog},
+		regression{name: "full standard output", run: fullStandardOutput},
+		regression{name: "mode after SIGUSR1", run: modeAfterReopen},
+		regression{name: "truncated after SIGUSR1", run: truncateAfterReopen},
+		regression{name: "syslog socket", run: checkSyslogSocket},
 	)
 }
 

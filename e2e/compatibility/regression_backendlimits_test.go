@@ -23,19 +23,16 @@ import (
 
 func TestReleasesRegressionsInBackendLimits(t *testing.T) {
 	t.Parallel()
-	brokenIn180 := func(name string, run func(*testing.T, string) error) regression {
-		return regression{name: name, brokenIn: harness.Release180, run: run}
-	}
 	checkRegressions(t,
-		brokenIn180("frozen primary of a proxy", frozenPrimary("proxy", "ws")),
-		brokenIn180("frozen primary of an http.proxy", frozenPrimary("http.proxy", "http")),
-		brokenIn180("slow TLS", slowTLS()),
-		brokenIn180("slow TLS with handover", slowTLS("kz:handover", "any-end")),
-		brokenIn180("slow TLS at both backends", func(t *testing.T, program string) error {
+		regression{"frozen primary of a proxy", frozenPrimary("proxy", "ws")},
+		regression{"frozen primary of an http.proxy", frozenPrimary("http.proxy", "http")},
+		regression{"slow TLS", slowTLS()},
+		regression{"slow TLS with handover", slowTLS("kz:handover", "any-end")},
+		regression{"slow TLS at both backends", func(t *testing.T, program string) error {
 			return twoTLSBackends(t, program, 7*time.Second, 7*time.Second)
-		}),
-		brokenIn180("slow TLS through a relay", slowTLSThroughRelay),
-		brokenIn180("member at its maximum", memberAtItsMaximum),
+		}},
+		regression{"slow TLS through a relay", slowTLSThroughRelay},
+		regression{"member at its maximum", memberAtItsMaximum},
 	)
 }
 

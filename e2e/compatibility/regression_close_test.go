@@ -40,7 +40,7 @@ func TestReleasesRegressionClose(t *testing.T) {
 		"kzfast client is answered with 1001":    commandIsAnsweredWith(1001),
 		"kzfast client is answered with 4000":    commandIsAnsweredWith(4000),
 	} {
-		list = append(list, regression{name: name, brokenIn: harness.Release160, workedIn: harness.Release150, run: run})
+		list = append(list, regression{name: name, run: run})
 	}
 	checkRegressions(t, list...)
 }
@@ -269,10 +269,9 @@ func TestReleasesKeepASlowBackendInItsClose(t *testing.T) {
 	const messages, work = 300, 130 * time.Millisecond
 	tree := harness.Kzfast(t)
 	for name, programs := range map[string][2]string{
-		"this tree":  {tree, tree},
-		"from 1.5.0": {harness.Release150.Program(t), tree},
-		"from 1.6.0": {harness.Release160.Program(t), tree},
-		"to 1.6.0":   {tree, harness.Release160.Program(t)},
+		"this tree": {tree, tree},
+		"upgrade":   {harness.Latest.Program(t), tree},
+		"rollback":  {tree, harness.Latest.Program(t)},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -29,15 +29,13 @@ const (
 )
 
 // Clients keep their backend when another client fails, when one page is broken, and during a deploy.
-//
-//ci:not-latest /*/works-on-* // the runs of releases mostly wait, and say nothing about this tree
 func TestReleasesRegressionsInFleetAffinity(t *testing.T) {
 	t.Parallel()
 	checkRegressions(t,
-		hurtBy170("one failure in an office", failOneInOffice),
-		hurtBy170("one failure among strangers", failOneAmongStrangers),
-		hurtBy170("broken pictures", requestBrokenPictures),
-		hurtBy170("deploy", deployInTurn),
+		regression{"one failure in an office", failOneInOffice},
+		regression{"one failure among strangers", failOneAmongStrangers},
+		regression{"broken pictures", requestBrokenPictures},
+		regression{"deploy", deployInTurn},
 	)
 }
 
@@ -56,7 +54,7 @@ func failOneInOffice(t *testing.T, program string) error {
 	return errors.Join(checkAllReturnHome(users[1:]), checkCookieIsExplained(&colleague))
 }
 
-// failOneAmongStrangers has enough addresses that 1.7.0, which hashes them to 64 bits, confuses one with that of the failed user.
+// failOneAmongStrangers has enough addresses that a balancer which hashes them to 64 bits confuses one with that of the failed user.
 func failOneAmongStrangers(t *testing.T, program string) error {
 	t.Helper()
 	f := startAppFleet(t, fleetOptions{programs: threeOf(program)})

@@ -43,21 +43,14 @@ var (
 )
 
 // With rebalancing on, the released Go clients move with their credentials, and the query of a move stays as they have sent it.
-//
-//ci:not-latest /*/works-on-* // the runs of releases mostly wait, and say nothing about this tree
 func TestReleasesRegressionsInFleetMoves(t *testing.T) {
 	t.Parallel()
-	list := []regression{
-		hurtBy170("signed query at a login server", moveWithLoginServer),
-		hurtBy170("signed query at a backend behind 1.6.0", moveToRelease160),
-	}
-	for number, library := range map[string]*harness.Release{"1.6.0": harness.Release160, "1.7.0": harness.Release170} {
-		for name, c := range map[string]credential{"header": inHeader, "query": inQuery, "subprotocol": inSubprotocol} {
-			list = append(list, hurtBy170("client of "+number+" with a "+name, func(t *testing.T, program string) error {
-				t.Helper()
-				return moveClient(startAppFleet(t, rebalancedPair(program, program)), library, c)
-			}))
-		}
+	list := []regression{{"signed query at a login server", moveWithLoginServer}, {"signed query without conventions", moveWithoutConventions}}
+	for name, c := range map[string]credential{"header": inHeader, "query": inQuery, "subprotocol": inSubprotocol} {
+		list = append(list, regression{"client with a " + name, func(t *testing.T, program string) error {
+			t.Helper()
+			return moveClient(startAppFleet(t, rebalancedPair(program, program)), c)
+		}})
 	}
 	checkRegressions(t, list...)
 }
@@ -78,12 +71,12 @@ func trustedPair(first, second string) fleetOptions {
 	return o
 }
 
-// moveClient connects the Go client of a release to the first member, and drains that member. The drain has no deadline, so only a
+// moveClient connects the Go client of the latest release to the first member, and drains that member. The drain has no deadline, so only a
 // move takes the client to the second backend.
-func moveClient(f *appFleet, library *harness.Release, c credential) error {
+func moveClient(f *appFleet, c credential) error {
 	t := f.T
 	t.Helper()
-	argv := append([]string{library.Program(t), "client", f.uri + c.query, "--in-band=false", "--count", "1000", "--rate", "2"}, c.flags...)
+	argv := append([]string{harness.Latest.Program(t), "client", f.uri + c.query, "--in-band=false", "--count", "1000", "--rate", "2"}, c.flags...)
 	client := harness.Start(t, f.Dir, "client", nil, argv...)
 	from, to := f.backends[0], f.backends[1]
 	harness.Eventually(t, harness.Patience, func() bool { return len(from.accepted()) > 0 }, "the client does not connect")
@@ -114,7 +107,7 @@ func moveWithLoginServer(t *testing.T, program string) error {
 	t.Cleanup(login.Close)
 	o := trustedPair(program, program)
 	o.accept = []string{"kz:forward.auth", login.URL}
-	if err := moveClient(startAppFleet(t, o), harness.Release170, inQuery); err != nil {
+	if err := moveClient(startAppFleet(t, o), inQuery); err != nil {
 		return err
 	}
 	if query := forged.Load(); query != nil {
@@ -126,10 +119,10 @@ func moveWithLoginServer(t *testing.T, program string) error {
 	return nil
 }
 
-// moveToRelease160 turns KAAZING's conventions off, with which a proxy would strip every parameter that begins with ".k".
-func moveToRelease160(t *testing.T, program string) error {
+// moveWithoutConventions turns KAAZING's conventions off, with which a proxy would strip every parameter that begins with ".k".
+func moveWithoutConventions(t *testing.T, program string) error {
 	t.Helper()
-	o := trustedPair(program, harness.Release160.Program(t))
+	o := trustedPair(program, harness.Latest.Program(t))
 	o.accept = []string{"kz:kaazing.conventions", "off"}
-	return moveClient(startAppFleet(t, o), harness.Release160, inQuery)
+	return moveClient(startAppFleet(t, o), inQuery)
 }

@@ -20,11 +20,6 @@ import (
 	"github.com/kzfast/kzfast/internal/admin/api"
 )
 
-// hurtBy170 returns a setup that works with 1.6.0 and fails with 1.7.0.
-func hurtBy170(name string, run func(*testing.T, string) error) regression {
-	return regression{name: name, brokenIn: harness.Release170, workedIn: harness.Release160, run: run}
-}
-
 // fleetOptions describe an [appFleet].
 type fleetOptions struct {
 	programs []string // one for each member
@@ -105,21 +100,19 @@ func (f *appFleet) memberOf(uri string) int {
 	return slices.IndexFunc(f.Members, func(m *harness.Member) bool { return strings.Contains(uri, "//"+m.Addr()+"/") })
 }
 
-// provokeVerdict calls visit ten times a second, until every balancer avoids the member. Release 1.6.0 reaches no verdict, so it
-// gets the traffic for as long as the others usually need.
+// provokeVerdict calls visit ten times a second, until every balancer avoids the member.
 func (f *appFleet) provokeVerdict(member int, visit func(n int)) {
 	f.T.Helper()
-	const interval, usualTime = 100 * time.Millisecond, 8 * time.Second
+	const interval = 100 * time.Millisecond
 	const visitsPerCheck = 6
-	isControl := f.Members[member].Program == harness.Release160.Program(f.T)
-	began, n := time.Now(), 0
+	n := 0
 	harness.Eventually(f.T, harness.Patience, func() bool {
 		for range visitsPerCheck {
 			visit(n)
 			n++
 			time.Sleep(interval)
 		}
-		return f.isEverywhere(member, "suspect") || isControl && time.Since(began) > usualTime
+		return f.isEverywhere(member, "suspect")
 	}, "%s is not avoided", f.Members[member].Name)
 }
 

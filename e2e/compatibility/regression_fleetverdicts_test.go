@@ -16,15 +16,13 @@ import (
 )
 
 // A member that can serve its clients gets them, and raises no alarm.
-//
-//ci:not-latest /*/works-on-* // the runs of releases mostly wait, and say nothing about this tree
 func TestReleasesRegressionsInFleetVerdicts(t *testing.T) {
 	t.Parallel()
 	checkRegressions(t,
-		hurtBy170("repaired member with few clients", repairWithFewClients),
-		hurtBy170("repaired member that is enabled", repairAndEnable),
-		hurtBy170("member behind a VPN", connectThroughVPN),
-		hurtBy170("browsers that upgrade at a site", upgradeAtSite),
+		regression{"repaired member with few clients", repairWithFewClients},
+		regression{"repaired member that is enabled", repairAndEnable},
+		regression{"member behind a VPN", connectThroughVPN},
+		regression{"browsers that upgrade at a site", upgradeAtSite},
 	)
 }
 
@@ -39,7 +37,7 @@ func startRepairedFleet(t *testing.T, program string) *appFleet {
 	f.backends[repaired].goDown()
 	f.provokeVerdict(repaired, func(n int) {
 		u := *users[n%len(users)] // a copy, which has no cookie
-		// Few clients go elsewhere, because 1.7.0 would count them toward a trial.
+		// Few clients go elsewhere, so that they cannot stand in for a trial.
 		_, _ = u.visit([]int{repaired, repaired, 0}[n%3])
 	})
 	f.backends[repaired].comeUp()
@@ -68,7 +66,6 @@ func repairWithFewClients(t *testing.T, program string) error {
 func repairAndEnable(t *testing.T, program string) error {
 	t.Helper()
 	f := startRepairedFleet(t, program)
-	// The exit status does not count, because 1.6.0 has nothing to enable.
 	output, _ := f.Members[0].Operates("balancer", "enable", f.uri, "ws://"+f.Members[repaired].Addr()+"/member/")
 	if !harness.Holds(harness.Patience/3, f.isAllActive) {
 		return fmt.Errorf("'kzfast balancer enable' prints %q, and the member stays %v", output, f.states(repaired))

@@ -21,11 +21,11 @@ import (
 func TestReleasesRegressionsOnHosts(t *testing.T) {
 	t.Parallel()
 	checkRegressions(t,
-		regression{"many-interfaces", harness.Release160, harness.Release150, changeOneOfManyInterfaces},
-		regression{"foreign-multicast-interface", harness.Release160, harness.Release150, removeForeignInterface},
-		regression{"renamed-multicast-interface", harness.Release160, harness.Release150, renameFeedInterface},
-		regression{"recreated-multicast-interface", harness.Release160, nil, recreateFeedInterface},
-		regression{"spare-seed", harness.Release160, harness.Release150, listSpareSeed},
+		regression{"many-interfaces", changeOneOfManyInterfaces},
+		regression{"foreign-multicast-interface", removeForeignInterface},
+		regression{"renamed-multicast-interface", renameFeedInterface},
+		regression{"recreated-multicast-interface", recreateFeedInterface},
+		regression{"spare-seed", listSpareSeed},
 	)
 }
 
@@ -171,7 +171,7 @@ func removeForeignInterface(t *testing.T, program string) error {
 func renameFeedInterface(t *testing.T, program string) error {
 	h := newFeedHost(t, program)
 	h.IP(0, "link", "del", "vpn0")
-	h.gateway.Reload() // 1.6.0 then finds the right interface
+	h.gateway.Reload()
 	h.IP(0, "link", "set", "eth0", "down")
 	h.IP(0, "link", "set", "eth0", "name", "lan0")
 	h.IP(0, "link", "set", "lan0", "up")

@@ -16,8 +16,8 @@ import (
 func TestReleasesRegressionsOfKeepAlive(t *testing.T) {
 	t.Parallel()
 	checkRegressions(t,
-		regression{name: "no-service", brokenIn: harness.Release180, run: requestAfter("/nothing", 404)},
-		regression{name: "refused-origin", brokenIn: harness.Release180, run: requestAfter("/echo", 403)},
+		regression{name: "no-service", run: requestAfter("/nothing", 404)},
+		regression{name: "refused-origin", run: requestAfter("/echo", 403)},
 	)
 }
 

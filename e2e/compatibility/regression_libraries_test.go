@@ -6,7 +6,6 @@ import (
 	"encoding/binary"
 	"fmt"
 	"net/http"
-	"path/filepath"
 	"slices"
 	"sync"
 	"testing"
@@ -19,7 +18,7 @@ import (
 func TestReleasesRegressionsInLibraries(t *testing.T) {
 	t.Parallel()
 	const soon, late = 200 * time.Millisecond, time.Second
-	// 1.6.0 copes with these. 1.7.0 ends a client that sends before the close, as four in five do.
+	// Four in five of these clients send before the close.
 	olderSoon := []duplicateRule{
 		{delay: soon, code: 1000}, {delay: soon, code: 1008}, {delay: soon, code: 4000},
 		{delay: soon, code: 1000}, {delay: soon, code: 1008}, {delay: soon, code: 4000},
@@ -31,15 +30,15 @@ func TestReleasesRegressionsInLibraries(t *testing.T) {
 	resumable := harness.Setting{Name: "kz:client.grace", Text: "30s"}
 	for name, library := range map[string]clientLibrary{"go": startGoUsers, "js": startNodeUsers} {
 		checkRegressions(t,
-			regression{name + "-older-connection-closed", harness.Release170, harness.Release160, library.movesOnce(olderSoon)},
-			regression{name + "-either-connection-closed", harness.Release170, nil, library.movesOnce(either)},
-			regression{name + "-either-session-closed", harness.Release170, nil, library.movesOnce(either, resumable)},
-			regression{name + "-affinity-after-1013", harness.Release170, harness.Release160, library.keepsAffinityAfter1013},
+			regression{name + "-older-connection-closed", library.movesOnce(olderSoon)},
+			regression{name + "-either-connection-closed", library.movesOnce(either)},
+			regression{name + "-either-session-closed", library.movesOnce(either, resumable)},
+			regression{name + "-affinity-after-1013", library.keepsAffinityAfter1013},
 		)
 	}
 }
 
-// A clientLibrary keeps a client of program's release connected to each URI. Each sends a message every 250 ms.
+// A clientLibrary keeps a client connected to each URI. Each sends a message every 250 ms.
 type clientLibrary func(f *harness.Fleet, program string, uris []string)
 
 func startGoUsers(f *harness.Fleet, program string, uris []string) {
@@ -49,16 +48,10 @@ func startGoUsers(f *harness.Fleet, program string, uris []string) {
 	}
 }
 
-func startNodeUsers(f *harness.Fleet, program string, uris []string) {
+func startNodeUsers(f *harness.Fleet, _ string, uris []string) {
 	t := f.T
 	harness.Need(t, harness.NodeModules)
-	root := harness.Absolute(t, "..")
-	for _, r := range []*harness.Release{harness.Release160, harness.Release170} {
-		if program != harness.Kzfast(t) && program == r.Program(t) {
-			root = r.Source(t)
-		}
-	}
-	argv := []string{"node", harness.Absolute(t, "node/users.js"), filepath.Join(root, "client/js/kzfast.js")}
+	argv := []string{"node", harness.Absolute(t, "node/users.js"), harness.Absolute(t, "../client/js/kzfast.js")}
 	harness.Start(t, f.Dir, "users", nil, append(argv, uris...)...)
 }
 

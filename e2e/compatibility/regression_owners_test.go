@@ -126,7 +126,7 @@ func TestReleasesRegressionNeedlessOwners(t *testing.T) {
 		"proto in Forwarded":                  protoInForwarded,
 		"public host that is bound elsewhere": publicHostBoundElsewhere,
 	} {
-		list = append(list, regression{name: name, brokenIn: harness.Release160, workedIn: harness.Release150, run: run})
+		list = append(list, regression{name: name, run: run})
 	}
 	checkRegressions(t, list...)
 }
@@ -191,9 +191,9 @@ func publicHostBoundElsewhere(t *testing.T, program string) error {
 func TestReleasesRegressionPreviousClient(t *testing.T) {
 	t.Parallel()
 	checkRegressions(t,
-		regression{name: "malformed head", brokenIn: harness.Release160, run: blameFor(http.StatusBadRequest, "no colon")},
-		regression{name: "head that is too large", brokenIn: harness.Release160, run: blameFor(http.StatusRequestHeaderFieldsTooLarge, strings.Repeat("A: b\r\n", 1000))},
-		regression{name: "login of a backend connection", brokenIn: harness.Release160, run: backendLoginOfPreviousClient},
+		regression{name: "malformed head", run: blameFor(http.StatusBadRequest, "no colon")},
+		regression{name: "head that is too large", run: blameFor(http.StatusRequestHeaderFieldsTooLarge, strings.Repeat("A: b\r\n", 1000))},
+		regression{name: "login of a backend connection", run: backendLoginOfPreviousClient},
 	)
 }
 

@@ -19,8 +19,8 @@ import (
 func TestReleasesRegressionsInPacing(t *testing.T) {
 	t.Parallel()
 	checkRegressions(t,
-		regression{"uneven-logins-proxy", harness.Release160, harness.Release150, unevenLogins("proxy", "ws")},
-		regression{"uneven-logins-http.proxy", harness.Release160, harness.Release150, unevenLogins("http.proxy", "http")},
+		regression{"uneven-logins-proxy", unevenLogins("proxy", "ws")},
+		regression{"uneven-logins-http.proxy", unevenLogins("http.proxy", "http")},
 	)
 }
 

@@ -39,7 +39,7 @@ func TestReleasesRegressionsOfProxies(t *testing.T) {
 		"a handover backend that drops probes": restartBackendThatDropsProbes,
 		"a type in capitals":                   checkTypeInCapitals,
 	} {
-		list = append(list, regression{name: name, brokenIn: harness.Release170, run: run})
+		list = append(list, regression{name: name, run: run})
 	}
 	checkRegressions(t, list...)
 }

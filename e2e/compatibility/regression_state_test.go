@@ -20,32 +20,27 @@ import (
 func TestReleasesRegressionsOfState(t *testing.T) {
 	t.Parallel()
 	checkRegressions(t,
-		regression{name: "a login is queued while an upgrade changes the backend", brokenIn: harness.Release160, run: func(t *testing.T, program string) error {
+		regression{name: "a login is queued while an upgrade changes the backend", run: func(t *testing.T, program string) error {
 			return queuedLogin{from: program, to: program, changesBackend: true}.run(t)
 		}},
-		regression{name: "backends reset the connections of paused sessions", brokenIn: harness.Release160, run: func(t *testing.T, program string) error {
+		regression{name: "backends reset the connections of paused sessions", run: func(t *testing.T, program string) error {
 			return slotsComeBack(t, program, resetByBackend)
 		}},
-		regression{name: "clients with a full window close before they acknowledge", brokenIn: harness.Release160, workedIn: harness.Release150, run: func(t *testing.T, program string) error {
+		regression{name: "clients with a full window close before they acknowledge", run: func(t *testing.T, program string) error {
 			return slotsComeBack(t, program, closedByClient)
 		}},
 	)
 }
 
-// Release 1.2.0 is the first whose snapshot has queued requests. All of them take from it whether a request logs in.
+// The snapshot says whether a queued request logs in.
 func TestReleasesKeepAQueuedLoginPrivate(t *testing.T) {
 	t.Parallel()
-	for _, release := range []*harness.Release{harness.Release120, harness.Release160} {
-		t.Run(release.Commit, func(t *testing.T) {
-			t.Parallel()
-			old, now := release.Program(t), harness.Kzfast(t)
-			if err := (queuedLogin{from: old, to: now, changesBackend: true}).run(t); err != nil {
-				t.Error("upgrade:", err)
-			}
-			if err := (queuedLogin{from: now, to: old}).run(t); err != nil {
-				t.Error("rollback:", err)
-			}
-		})
+	old, now := harness.Latest.Program(t), harness.Kzfast(t)
+	if err := (queuedLogin{from: old, to: now, changesBackend: true}).run(t); err != nil {
+		t.Error("upgrade:", err)
+	}
+	if err := (queuedLogin{from: now, to: old}).run(t); err != nil {
+		t.Error("rollback:", err)
 	}
 }
 

@@ -20,9 +20,9 @@ import (
 func TestReleasesRegressionsOfUDP(t *testing.T) {
 	t.Parallel()
 	checkRegressions(t,
-		regression{name: "feeds on one port", brokenIn: harness.Release170, run: shareFeedPort},
-		regression{name: "floating address", brokenIn: harness.Release170, run: askFloatingAddress},
-		regression{name: "upgrade without the interface", brokenIn: harness.Release170, run: upgradeWithoutInterface},
+		regression{name: "feeds on one port", run: shareFeedPort},
+		regression{name: "floating address", run: askFloatingAddress},
+		regression{name: "upgrade without the interface", run: upgradeWithoutInterface},
 	)
 }
 
@@ -187,10 +187,10 @@ func upgradeWithoutInterface(t *testing.T, program string) error {
 	return nil
 }
 
-// An upgrade cures the sockets and clients of 1.7.0, and that release can take them back.
+// UDP sockets and their clients go through an upgrade and a rollback.
 func TestReleasesHandOverUDPSockets(t *testing.T) {
 	t.Parallel()
-	old := harness.Release170.Program(t)
+	old := harness.Latest.Program(t)
 	h := newUDPHost(t, old, feedsOnOnePort()+wildcardEcho)
 	for _, group := range groupsOnOnePort {
 		h.publish(group)
@@ -198,8 +198,8 @@ func TestReleasesHandOverUDPSockets(t *testing.T) {
 	client := h.newClient()
 	for _, program := range []string{harness.Kzfast(t), old, harness.Kzfast(t)} {
 		h.upgradeTo(program)
-		err := errors.Join(h.checkFeedsAreApart(), h.checkReplySources(client)) // Silence fails the test with either program.
-		if err != nil && program != old {
+		err := errors.Join(h.checkFeedsAreApart(), h.checkReplySources(client))
+		if err != nil {
 			t.Fatal(err)
 		}
 	}

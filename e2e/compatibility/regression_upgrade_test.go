@@ -16,13 +16,13 @@ import (
 func TestReleasesRegressionUpgrade(t *testing.T) {
 	t.Parallel()
 	checkRegressions(t,
-		regression{name: "access log of another user", brokenIn: harness.Release160, run: upgradeWithForbiddenLog},
-		regression{name: "access log without its folder", brokenIn: harness.Release160, run: upgradeWithoutLogFolder},
-		regression{name: "access log read by cat", brokenIn: harness.Release160, run: upgradeWithPipe},
-		regression{name: "access log at a descriptor", brokenIn: harness.Release160, run: upgradeTwiceWithDescriptor},
-		regression{name: "profiles on a Unix socket", brokenIn: harness.Release160, run: upgradeWithProfileSocket},
-		regression{name: "wildcard cluster accept without an address", brokenIn: harness.Release160, run: reloadWithoutAddress},
-		regression{name: "file capability", brokenIn: harness.Release160, run: upgradeWithCapability},
+		regression{name: "access log of another user", run: upgradeWithForbiddenLog},
+		regression{name: "access log without its folder", run: upgradeWithoutLogFolder},
+		regression{name: "access log read by cat", run: upgradeWithPipe},
+		regression{name: "access log at a descriptor", run: upgradeTwiceWithDescriptor},
+		regression{name: "profiles on a Unix socket", run: upgradeWithProfileSocket},
+		regression{name: "wildcard cluster accept without an address", run: reloadWithoutAddress},
+		regression{name: "file capability", run: upgradeWithCapability},
 	)
 }
 
@@ -178,13 +178,6 @@ func TestReleasesUpgradeThatLosesACapability(t *testing.T) {
 		k.WantNoAlarm(k.t, "resource_missing")
 		k.must(k.stopClients())
 	}
-	t.Run("older command", func(t *testing.T) {
-		t.Parallel()
-		old := harness.Release160.Program(t)
-		k := startOnPort80(t, old)
-		harness.Output(t, k.command(old, "upgrade", harness.Kzfast(t), "--watch", "10ms"))
-		wantAlarmUntilGranted(k)
-	})
 	t.Run("unprivileged user", func(t *testing.T) {
 		t.Parallel()
 		k := startOnPort80(t, harness.Kzfast(t))
@@ -197,9 +190,9 @@ func TestReleasesUpgradeThatLosesACapability(t *testing.T) {
 	})
 	t.Run("the port is given up", func(t *testing.T) {
 		t.Parallel()
-		old := harness.Release160.Program(t)
-		k := startOnPort80(t, old)
-		harness.Output(t, k.command(old, "upgrade", harness.Kzfast(t), "--watch", "10ms"))
+		k := startOnPort80(t, harness.Kzfast(t))
+		argv := append(strings.Fields(unprivileged(t)), harness.Kzfast(t), "upgrade", harness.Kzfast(t), "--watch", "10ms")
+		harness.Output(t, k.command(argv[0], argv[1:]...))
 		k.WantAlarm(t, "resource_missing", "port 80")
 		k.F.Port = 8080
 		k.writeConfig(k.services, k.settings)
@@ -210,7 +203,7 @@ func TestReleasesUpgradeThatLosesACapability(t *testing.T) {
 	t.Run("dry run", func(t *testing.T) {
 		t.Parallel()
 		k := startOnPort80(t, harness.Kzfast(t))
-		for _, program := range []string{harness.Kzfast(t), harness.Release160.Program(t)} {
+		for _, program := range []string{harness.Kzfast(t), harness.Latest.Program(t)} {
 			k.install(program, "")
 			if said, passes := k.dryRun(); !passes || !strings.Contains(said, "warning: the new binary inherits port 80") {
 				t.Errorf("%s: passes: %t\n%s", program, passes, said)

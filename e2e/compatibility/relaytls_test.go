@@ -19,13 +19,10 @@ import (
 	"github.com/kzfast/kzfast/internal/admin/api"
 )
 
-// Members of two releases relay clients with certificates to one another, although they prove in different ways that they may.
+// Members of two releases relay clients with certificates to one another.
 func TestReleasesRelayOverTLS(t *testing.T) {
 	t.Parallel()
-	besideEach(t, numbered, relayOverTLS)
-}
-
-func relayOverTLS(t *testing.T, old string) {
+	old := harness.Latest.Program(t)
 	const host = "gw.example.com"
 	r := harness.NewRig(t, 2)
 	r.Members[0].Program = old

@@ -61,17 +61,15 @@ var requestLines = map[string]string{
 // varyingFields have another value in each answer, or say how it is sent.
 var varyingFields = []string{"Connection", "Content-Length", "Date", "Etag", "Expires", "Last-Modified", "Set-Cookie", "Vary", "Via"}
 
-// Clients and pages are answered as by each release: with its status and its fields.
+// Clients and pages are answered as by the latest release: with its status and its fields.
 func TestReleasesRequests(t *testing.T) {
 	t.Parallel()
-	for _, r := range chosen(harness.Releases) {
-		was, is := everydayAnswers(t, r.Program(t)), everydayAnswers(t, harness.Kzfast(t))
-		for i, request := range everydayRequests {
-			for _, line := range was[i] {
-				if !slices.Contains(is[i], line) {
-					t.Errorf("%s: %s answered\n%s\nand this tree answers\n%s", request, r.Commit, strings.Join(was[i], "\n"), strings.Join(is[i], "\n"))
-					break
-				}
+	was, is := everydayAnswers(t, harness.Latest.Program(t)), everydayAnswers(t, harness.Kzfast(t))
+	for i, request := range everydayRequests {
+		for _, line := range was[i] {
+			if !slices.Contains(is[i], line) {
+				t.Errorf("%s: %s answered\n%s\nand this tree answers\n%s", request, harness.Latest.Commit, strings.Join(was[i], "\n"), strings.Join(is[i], "\n"))
+				break
 			}
 		}
 	}

@@ -59,7 +59,7 @@ func compareResponses(t *testing.T, q httpRequest, old, now *harness.Member) {
 		if isWhole && strings.HasSuffix(is, closedAfterResponse) && !strings.Contains(is, "close\r\n") {
 			t.Errorf("%s\ngets a response that does not announce the close\n%s", head, is)
 		}
-		if was != is && !addsCloseHeader(was, is) {
+		if was != is {
 			t.Errorf("%s\ngot from %s\n%s\n\nand gets\n%s", head, harness.Latest.Commit, was, is)
 			return
 		}
@@ -68,12 +68,6 @@ func compareResponses(t *testing.T, q httpRequest, old, now *harness.Member) {
 
 // closedAfterResponse ends the transcript of a connection that the gateway has closed.
 const closedAfterResponse = `[the next request gets ""]`
-
-// addsCloseHeader reports whether is differs from was only in announcing a close, which 1.8.0 did not always do.
-func addsCloseHeader(was, is string) bool {
-	return harness.Latest == harness.Release180 && strings.HasSuffix(was, closedAfterResponse) &&
-		was == strings.Replace(is, "\r\nConnection: close\r\n", "\r\n", 1)
-}
 
 var (
 	// clockValues differ from one response to the next.

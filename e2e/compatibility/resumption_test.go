@@ -11,9 +11,7 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptest"
-	"os"
 	"os/exec"
-	"path/filepath"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -26,7 +24,7 @@ import (
 
 var withGrace = harness.Props("kz:client.grace", "5 minutes")
 
-// A graceCluster has a member of this tree with kz:client.grace, and a member of 1.2.0, which lacks the option.
+// A graceCluster has a member of this tree with kz:client.grace, and a member of the latest release without it.
 type graceCluster struct {
 	*harness.Rig
 	now, old *harness.Member
@@ -37,7 +35,7 @@ func newGraceCluster(t *testing.T) *graceCluster {
 	c := &graceCluster{Rig: harness.NewRig(t, 2)}
 	c.now, c.old = c.Members[0], c.Members[1]
 	c.now.Install(harness.Kzfast(t))
-	c.old.Program = harness.Release120.Program(t)
+	c.old.Program = harness.Latest.Program(t)
 	sockets := harness.WSBackend(t, c.now.IP, func(_ *http.Request, ws *harness.WSConn) {
 		for first, payload, err := ws.RawFrame(); err == nil; first, payload, err = ws.RawFrame() {
 			if strings.HasPrefix(string(payload), "\uf0ff") {
@@ -63,7 +61,6 @@ func newGraceCluster(t *testing.T) *graceCluster {
 	for i, properties := range []string{withGrace, ""} {
 		c.Run(i, harness.Elements("cluster", harness.Elements("name", c.Cluster, "accept", c.Members[i].ID(), "connect", c.Members[1-i].ID(),
 			"kz:name", c.Members[i].Name, "kz:profile", "wan", "kz:key-file", key))+
-			harness.Elements("kz:gateway", harness.Elements("kz:drain.timeout", "2 s"))+ // a rollback waits this long for the endless stream
 			sharedService(c.now.IP, "chat", "proxy", "ws", sockets.Addr, properties)+
 			sharedService(c.now.IP, "events", "http.proxy", "http", events.Listener.Addr().String(), properties))
 	}
@@ -191,13 +188,10 @@ func TestReleasesResumptionInOneCluster(t *testing.T) {
 	}
 }
 
-// A resumable WebSocket outlasts a rollback to an earlier release and the upgrade from it, and resumes after each.
+// A resumable WebSocket outlasts a rollback to the latest release and the upgrade from it, and resumes after each.
 func TestReleasesUpgradeKeepsResumableSessions(t *testing.T) {
 	t.Parallel()
-	besideEach(t, since130, keepsResumableSession)
-}
-
-func keepsResumableSession(t *testing.T, old string) {
+	old := harness.Latest.Program(t)
 	now, c := harness.Kzfast(t), newGraceCluster(t)
 	conn, path := c.chat(c.now, client.Options{})
 	for _, way := range []struct{ from, to string }{{now, old}, {old, now}} {
@@ -206,27 +200,4 @@ func keepsResumableSession(t *testing.T, old string) {
 		path.cut(c.now)
 		c.wantEcho(conn)
 	}
-}
-
-// A rollback to 1.2.0 keeps ordinary connections. Resumable sessions end, and their clients are served when they connect again.
-func TestReleasesResumptionRollback(t *testing.T) {
-	t.Parallel()
-	c := newGraceCluster(t)
-	ordinary, _ := c.chat(c.now, client.Options{NoResume: true})
-	resumable, _ := c.chat(c.now, client.Options{})
-	rest, _ := c.stream(c.now)
-
-	file := filepath.Join(c.Dir, c.now.Name+".xml")
-	if err := os.WriteFile(file, []byte(strings.ReplaceAll(string(harness.ReadFile(t, file)), withGrace, "")), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	c.now.Upgrade(harness.Kzfast(t), c.old.Program)
-
-	c.wantEcho(ordinary)
-	c.wantClose(resumable, wsproto.CodeServiceRestart, false)
-	if _, err := io.Copy(io.Discard, rest); !errors.Is(err, client.ErrSessionLost) {
-		t.Errorf("the stream ended with %v", err)
-	}
-	c.chat(c.now, client.Options{})
-	c.stream(c.now)
 }

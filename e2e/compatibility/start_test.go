@@ -25,21 +25,12 @@ var drafts = []string{
 	"--behind http://127.0.0.1:7001/ --front http://localhost:8103/",
 }
 
-// What 'kzfast init' and 'kzfast new' of a release have written starts with this tree and gives
+// What 'kzfast init' and 'kzfast new' of the latest release have written starts with this tree and gives
 // the same services, on a machine of its own.
 func TestReleasesStart(t *testing.T) {
 	t.Parallel()
-	for _, r := range chosen(harness.Operated) {
-		t.Run(r.Commit, func(t *testing.T) {
-			t.Parallel()
-			startAsBefore(t, r)
-		})
-	}
-}
-
-func startAsBefore(t *testing.T, r *harness.Release) {
 	l := harness.NewLab(t, 2)
-	old, home := r.Program(t), filepath.Join(harness.TestFolder(t), "home")
+	old, home := harness.Latest.Program(t), filepath.Join(harness.TestFolder(t), "home")
 	harness.Output(t, exec.Command(old, "init", home))
 	files := homeFiles
 	for i, answers := range drafts {

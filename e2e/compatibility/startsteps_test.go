@@ -3,7 +3,6 @@
 package compatibility
 
 import (
-	"cmp"
 	"fmt"
 	"os"
 	"strings"
@@ -25,9 +24,8 @@ type startStep struct {
 	isNew   bool   // only the next configuration has the resource
 
 	// If the fault is there before the upgrade:
-	refused      string // what the refusal says; "" if the upgrade succeeds
-	refusedOlder string // likewise for an older release, if it differs
-	onlyLate     bool   // it cannot be, or the refusal takes its 30 s
+	refused  string // what the refusal says; "" if the upgrade succeeds
+	onlyLate bool   // it cannot be, or the refusal takes its 30 s
 }
 
 // A fault makes a step fail. Only spoil is required.
@@ -43,10 +41,10 @@ var startSteps = []startStep{
 	{name: "access log forbidden", setUp: forbiddenLog, alarm: resourceMissing, refused: "permission denied"},
 	{name: "access log folder", setUp: lostLogFolder, alarm: resourceMissing, refused: "/logs"},
 	{name: "access log pipe", setUp: pipeThatCatReads},
-	{name: "access log pipe unread", setUp: pipeWithoutReader, alarm: resourceMissing, refusedOlder: "without a reader"},
+	{name: "access log pipe unread", setUp: pipeWithoutReader, alarm: resourceMissing},
 	{name: "pprof port", setUp: takenProfilePort, alarm: resourceMissing, onlyLate: true},
 	{name: "pprof socket", setUp: profileSocket},
-	{name: "pprof folder", setUp: lostProfileFolder, alarm: resourceMissing, refusedOlder: "--pprof"},
+	{name: "pprof folder", setUp: lostProfileFolder, alarm: resourceMissing},
 	{name: "configuration files", setUp: lostConfiguration, alarm: resourceMissing, refused: "users.xml"},
 	{name: "certificates", setUp: lostCertificates, alarm: "certificate_refused", refused: "cannot be read"},
 	{name: "ACME", setUp: lostACMEStorage, alarm: resourceMissing, refused: "kz:storage"},
@@ -56,7 +54,7 @@ var startSteps = []startStep{
 	{name: "silent DNS", setUp: brokenDNS(harness.DNSSilent)},
 	{name: "deleted names", setUp: brokenDNS(harness.DNSForgetful), refused: "cannot resolve"},
 	{name: "addresses", setUp: lostAddress, refused: "not an address of this host"},
-	{name: "advertised address", setUp: lostAdvertisedAddress, refusedOlder: "no longer has the address"},
+	{name: "advertised address", setUp: lostAdvertisedAddress},
 	{name: "multicast interface", setUp: lostMulticastInterface, alarm: resourceMissing, isNew: true, refused: "feed0"},
 	{name: "new UDP port", setUp: takenUDPPort, alarm: resourceMissing, isNew: true, refused: "already in use"},
 	{name: "new TCP port", setUp: takenTCPPort, returns: true, isNew: true, refused: "already in use"},
@@ -64,8 +62,8 @@ var startSteps = []startStep{
 	{name: "new cluster port", setUp: takenClusterPort, returns: true, isNew: true, refused: "already in use"},
 	{name: "admin socket", setUp: unsafeAdminFolder},
 	{name: "new admin socket", setUp: blockedAdminSocket, isNew: true},
-	{name: "service manager", setUp: fullNotifySocket, refusedOlder: "NOTIFY_SOCKET"},
-	{name: "standard error", setUp: fullStandardError, refusedOlder: "standard error"},
+	{name: "service manager", setUp: fullNotifySocket},
+	{name: "standard error", setUp: fullStandardError},
 }
 
 // Each step fails in turn under connected clients, and none of them is lost.
@@ -82,14 +80,10 @@ func TestReleasesStartSteps(t *testing.T) {
 			}
 			way("upgrade", func(t *testing.T) { step.failAfterExec(t, harness.Kzfast(t), false) })
 			way("return", func(t *testing.T) { step.failAfterExec(t, harness.Kzfast(t), true) })
-			for _, old := range []*harness.Release{harness.Release160, harness.Release150} {
-				way("from-"+old.Commit, func(t *testing.T) { step.failAfterExec(t, old.Program(t), false) })
-				if !step.onlyLate {
-					way("to-"+old.Commit, func(t *testing.T) { step.failBefore(t, old.Program(t), cmp.Or(step.refusedOlder, step.refused)) })
-				}
-			}
+			way("from-release", func(t *testing.T) { step.failAfterExec(t, harness.Latest.Program(t), false) })
 			if !step.onlyLate {
 				way("foreseen", func(t *testing.T) { step.failBefore(t, harness.Kzfast(t), step.refused) })
+				way("to-release", func(t *testing.T) { step.failBefore(t, harness.Latest.Program(t), step.refused) })
 			}
 		})
 	}
@@ -168,26 +162,6 @@ func (s startStep) failBefore(t *testing.T, to, refusal string) {
 	if reloaded && f.meanwhile != nil {
 		harness.Eventually(t, harness.Patience, f.meanwhile, "the resource does not work")
 	}
-	k.wantAllClients()
-}
-
-// An older release would hang if it got its snapshot back, since cat has gone. So this one goes on without its new port.
-func TestReleasesNoReturnToAProgramThatWouldHang(t *testing.T) {
-	t.Parallel()
-	k := newTakeover(t)
-	pipe, port := pipeThatCatReads(k), takenTCPPort(k)
-	k.start(harness.Release160.Program(t))
-	k.writeNextConfig()
-	reloaded, err := k.upgradeAround(harness.Kzfast(t), "", func() { pipe.spoil(); port.spoil() })
-	k.must(err)
-	if !reloaded {
-		t.Fatal("the snapshot was returned")
-	}
-	k.WantAlarm(t, resourceMissing, "tcp listener", "already in use")
-	pipe.repair()
-	port.repair()
-	harness.Eventually(t, harness.Patience, port.afterwards, "the port stays closed")
-	k.WantNoAlarm(t, resourceMissing)
 	k.wantAllClients()
 }
 

@@ -77,7 +77,7 @@ var moreState = []harness.Change{
 
 // The next release leaves more, and has a file open that this one knows nothing of.
 //
-//ci:not-latest
+//ci:slow
 func TestReleasesLaterStateHasMore(t *testing.T) {
 	buildThenParallel(t, withMoreFields)
 	now, later := harness.Kzfast(t), withMoreFields.program
@@ -107,7 +107,7 @@ var retypedState = []harness.Change{
 
 // A new release that cannot go on with what it was handed changes nothing.
 //
-//ci:not-latest
+//ci:slow
 func TestReleasesLaterStateHasAnotherType(t *testing.T) {
 	buildThenParallel(t, withBreakingChanges)
 	now, later := harness.Kzfast(t), withBreakingChanges.program
@@ -117,7 +117,7 @@ func TestReleasesLaterStateHasAnotherType(t *testing.T) {
 
 // One that writes another format reads this one; the way back is refused.
 //
-//ci:not-latest
+//ci:slow
 func TestReleasesLaterStateFormat(t *testing.T) {
 	next := withFormat("99.3.0", "State", 6)
 	buildThenParallel(t, next)

@@ -6,6 +6,7 @@ import (
 	"crypto/tls"
 	"fmt"
 	"io"
+	"maps"
 	"net"
 	"os"
 	"path/filepath"
@@ -16,15 +17,10 @@ import (
 	"github.com/kzfast/kzfast/internal/admin/api"
 )
 
-// TLS 1.2 connections of clients and to backends survive an upgrade. Release 1.1.0 cannot continue them, so a downgrade
-// to it closes them with 1012, and keeps all that this release keeps.
+// TLS 1.2 connections of clients and to backends survive an upgrade and a rollback.
 func TestReleasesUpgradeTLS(t *testing.T) {
 	t.Parallel()
-	besideEach(t, since110, upgradeTLS)
-}
-
-func upgradeTLS(t *testing.T, old string) {
-	now := harness.Kzfast(t)
+	old, now := harness.Latest.Program(t), harness.Kzfast(t)
 	r := harness.NewRig(t, 1)
 	m := r.Members[0]
 	store, authority := harness.MakeCertificate(t, m.IP)
@@ -79,14 +75,7 @@ func upgradeTLS(t *testing.T, old string) {
 	}
 
 	m.Upgrade(now, old)
-	keepsTLS12 := old != harness.Release110.Program(t)
-	for name, c := range added {
-		if keepsTLS12 {
-			always[name] = c
-		} else if code, err := c.Ends(); code != 1012 {
-			t.Errorf("%s: close code %d, %v; want 1012", name, code, err)
-		}
-	}
+	maps.Copy(always, added)
 	echo("after the downgrade", always)
 	m.Upgrade(old, now)
 	echo("after the second upgrade", always)

@@ -13,11 +13,7 @@ import (
 // upgraded and downgraded under load, and no connection ends.
 func TestReleasesTunnelWithOldProgramOnEitherSide(t *testing.T) {
 	t.Parallel()
-	besideEach(t, since110, tunnelOnEitherSide)
-}
-
-func tunnelOnEitherSide(t *testing.T, old string) {
-	now := harness.Kzfast(t)
+	old, now := harness.Latest.Program(t), harness.Kzfast(t)
 	for _, oldSide := range []string{"inside", "outside"} {
 		t.Run(oldSide, func(t *testing.T) {
 			t.Parallel()

@@ -14,10 +14,7 @@ import (
 // notice nothing.
 func TestReleasesUpgrade(t *testing.T) {
 	t.Parallel()
-	besideEach(t, since110, upgradeCluster)
-}
-
-func upgradeCluster(t *testing.T, old string) {
+	old := harness.Latest.Program(t)
 	const clients = 150
 	now := harness.Kzfast(t)
 	f := harness.NewFleet(t, harness.FleetSpec{Shared: true, Cluster: []harness.Setting{{Name: "kz:key-file", Text: harness.ClusterKey(t)}}})
@@ -47,11 +44,7 @@ func upgradeCluster(t *testing.T, old string) {
 // So do clients of every kind.
 func TestReleasesUpgradeEveryClient(t *testing.T) {
 	t.Parallel()
-	besideEach(t, numbered, upgradeEveryClient)
-}
-
-func upgradeEveryClient(t *testing.T, old string) {
-	now := harness.Kzfast(t)
+	old, now := harness.Latest.Program(t), harness.Kzfast(t)
 	r := harness.NewRig(t, 2)
 	m := r.Members[0]
 	m.Install(old)

@@ -18,20 +18,18 @@ import (
 	"github.com/kzfast/kzfast/e2e/harness"
 )
 
-// Dashboards and alerts find every metric of the releases, with its type and labels.
+// Dashboards and alerts find every metric of the latest release, with its type and labels.
 func TestReleasesMetrics(t *testing.T) {
 	t.Parallel()
 	is := metricsIn(t, "..")
-	for _, r := range chosen(harness.Operated) {
-		was := metricsIn(t, r.Source(t))
-		if len(was) < 50 {
-			t.Errorf("%s has %d metrics only", r.Commit, len(was))
-		}
-		for name, words := range was {
-			for _, w := range words {
-				if !slices.Contains(is[name], w) {
-					t.Errorf("%s was %v in %s and is %v", name, words, r.Commit, is[name])
-				}
+	was := metricsIn(t, harness.Latest.Source(t))
+	if len(was) < 50 {
+		t.Errorf("%s has %d metrics only", harness.Latest.Commit, len(was))
+	}
+	for name, words := range was {
+		for _, w := range words {
+			if !slices.Contains(is[name], w) {
+				t.Errorf("%s was %v in %s and is %v", name, words, harness.Latest.Commit, is[name])
 			}
 		}
 	}
@@ -41,43 +39,23 @@ func TestReleasesMetrics(t *testing.T) {
 func metricsIn(t *testing.T, source string) map[string][]string {
 	t.Helper()
 	all := make(map[string][]string)
-	for _, row := range regexp.MustCompile("(?m)^\\| `(\\w+)` \\| (\\w+) \\| ([^|]*) \\|").FindAllStringSubmatch(pageOf(t, source, "reference/metrics.md", "metrics.md"), -1) {
+	for _, row := range regexp.MustCompile("(?m)^\\| `(\\w+)` \\| (\\w+) \\| ([^|]*) \\|").FindAllStringSubmatch(string(harness.ReadFile(t, filepath.Join(source, "docs/reference/metrics.md"))), -1) {
 		all[row[1]] = append([]string{row[2]}, strings.Split(row[3], ", ")...)
 	}
 	return all
-}
-
-// pageOf returns a page of the manual in a source tree. Up to release 1.1.0 the page had its former name.
-func pageOf(t *testing.T, source, name, former string) string {
-	t.Helper()
-	if text, err := os.ReadFile(filepath.Join(source, "docs", name)); err == nil {
-		return string(text)
-	}
-	return string(harness.ReadFile(t, filepath.Join(source, "docs", former)))
-}
-
-// unlogged are fields that the log has no more, with the reason.
-var unlogged = map[string]string{
-	"memory limit set gogc": "the collector follows the memory limit",
 }
 
 // What collects logs finds the same lines, each with the fields that it had, in the log and in
 // the access log.
 func TestReleasesLog(t *testing.T) {
 	t.Parallel()
-	for _, r := range chosen(harness.Releases) {
-		settings := ""
-		if strings.Contains(pageOf(t, r.Source(t), "reference/configuration.md", "services.md"), "kz:access.log.format") {
-			settings = harness.Elements("kz:access.log", "stdout", "kz:access.log.format", "json")
-		}
-		was, is := logOf(t, r.Program(t), settings), logOf(t, harness.Kzfast(t), settings)
-		if len(was) < 50 {
-			t.Errorf("the log of %s has %d fields only", r.Commit, len(was))
-		}
-		for _, field := range slices.Sorted(maps.Keys(was)) {
-			if !is[field] && unlogged[field] == "" {
-				t.Errorf("the log has no more %s, as that of %s", field, r.Commit)
-			}
+	was, is := logOf(t, harness.Latest.Program(t)), logOf(t, harness.Kzfast(t))
+	if len(was) < 50 {
+		t.Errorf("the log of %s has %d fields only", harness.Latest.Commit, len(was))
+	}
+	for _, field := range slices.Sorted(maps.Keys(was)) {
+		if !is[field] {
+			t.Errorf("the log has no more %s, as that of %s", field, harness.Latest.Commit)
 		}
 	}
 }
@@ -86,8 +64,9 @@ func TestReleasesLog(t *testing.T) {
 var varying = regexp.MustCompile(`\S*\d\S*`)
 
 // logOf has a gateway serve a client and end, and lists the fields of each line that it logged.
-func logOf(t *testing.T, program, settings string) map[string]bool {
+func logOf(t *testing.T, program string) map[string]bool {
 	t.Helper()
+	settings := harness.Elements("kz:access.log", "stdout", "kz:access.log.format", "json")
 	config, addr := harness.EchoAlone(t)
 	text := strings.NewReplacer("<gateway-config ", `<gateway-config xmlns:kz="urn:kzfast:config:1" `, "</gateway-config>",
 		"<kz:gateway>"+settings+"</kz:gateway></gateway-config>").Replace(string(harness.ReadFile(t, config)))
@@ -107,9 +86,7 @@ func logOf(t *testing.T, program, settings string) map[string]bool {
 	if res, err := http.Get("http://" + addr + "/nothing"); err == nil {
 		res.Body.Close()
 	}
-	if settings != "" {
-		p.WaitFor(`"msg":"session"`, 0, harness.Patience)
-	}
+	p.WaitFor(`"msg":"session"`, 0, harness.Patience)
 	p.Signal(syscall.SIGTERM)
 	p.Exit(harness.Patience)
 	all := make(map[string]bool)

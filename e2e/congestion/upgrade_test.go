@@ -15,7 +15,7 @@ import (
 //ci:slow
 func TestCloseIsAnsweredAcrossReleases(t *testing.T) {
 	t.Parallel()
-	old, current := harness.Release150.Program(t), harness.Kzfast(t)
+	old, current := harness.Latest.Program(t), harness.Kzfast(t)
 	tests := make(map[string]func(*testing.T))
 	for change, programs := range map[string][2]string{"upgrade": {old, current}, "rollback": {current, old}} {
 		for _, first := range []string{"client", "backend"} {

@@ -135,7 +135,7 @@ func installAll() {
 		err  error
 	}{
 		{"Node", errors.Join(NodeModules(), RecipeModules(), AppModules(), k.Node)}, {"Python", errors.Join(python, scanner, apps, openAI, grpc, k.Python)}, {"Java", errors.Join(k.Java, scripts, spring)}, {"Go", errors.Join(k.Golang, GorillaAdder())},
-		{"Kubernetes", kubernetes}, {".NET", dotnet}, {"oauth2-proxy", oauth2Proxy}, {"the releases", BuildReleases()},
+		{"Kubernetes", kubernetes}, {".NET", dotnet}, {"oauth2-proxy", oauth2Proxy}, {"the latest release", BuildRelease()},
 	} {
 		if l.err != nil {
 			fmt.Printf("what is needed for %s is left out: %v\n", l.name, l.err)

@@ -11,7 +11,7 @@ import (
 	"sync"
 )
 
-var prebuild = flag.String("build", "", "build the `programs` that tests run, and exit: own, or all with the releases")
+var prebuild = flag.String("build", "", "build the `programs` that tests run, and exit: own, or all with the latest release")
 
 // Counter returns the path of the backend in e2e/counter.
 var Counter = sync.OnceValues(func() (string, error) {
@@ -35,12 +35,12 @@ var Pebble = sync.OnceValue(func() error {
 
 // buildPrograms runs before the tests, so that their timeouts do not compete with the compiler. A test that needs a
 // program reports why it could not be built.
-func buildPrograms(withReleases bool) {
+func buildPrograms(withRelease bool) {
 	_, _ = plainBuild.program()
 	_, _ = checkedBuild.program()
 	_, _ = Counter()
 	_ = Pebble()
-	if withReleases {
-		_ = BuildReleases()
+	if withRelease {
+		_ = BuildRelease()
 	}
 }

@@ -17,66 +17,38 @@ import (
 	"testing"
 )
 
-// A Release is an earlier kzfast, as its users have it. The tests of package compatibility run it beside
-// this tree: what worked with it works with this one.
+// A Release is a released kzfast, as its users have it.
 type Release struct {
-	Commit string
-	unpack func() (string, error)
-	build  func() (string, error)
+	Commit    string
+	Toolchain string // that built it. A later Go would give it behavior that its users do not have.
+	unpack    func() (string, error)
+	build     func() (string, error)
 }
 
-var (
-	// Latest is the release that a cluster is upgraded from, and goes back to. Whoever makes a
-	// release names its commit here.
-	Latest = Release180
-	// Release180 is 1.8.0, which keeps its ports open during a shutdown while a TCP stream is busy.
-	Release180 = newRelease("ab42cde1")
-	// Release170 is 1.7.0, whose rules for ill members hurt some healthy fleets.
-	Release170 = newRelease("51652309")
-	// Release160 is 1.6.0, whose new rules hurt some healthy setups.
-	Release160 = newRelease("5effb593")
-	// Release150 is 1.5.0, in which some requests get round an access rule.
-	Release150 = newRelease("262d6606")
-	// Release140 is 1.4.0, the first with a version of the defaults.
-	Release140 = newRelease("9a5b1b86")
-	// Release130 is 1.3.0, in which grace, compression and allowed origins break some applications.
-	Release130 = newRelease("1bf454f8")
-	// Release120 is 1.2.0, which has no resumable sessions, no compression of responses and no splice.
-	Release120 = newRelease("acaff8e2")
-	// Release110 is 1.1.0, whose upgrade keeps neither requests in flight nor TLS 1.2 connections.
-	Release110 = newRelease("aa9c6938")
-	// Release100 is 1.0.0, which has no tunnels, no handover and no drain of back ends.
-	Release100 = newRelease("4add6fd7")
-	// Releases are all: programs that were written for any of them go on.
-	Releases = []*Release{newRelease("f95c439"), newRelease("eb2d651"), Release100, Release110, Release120, Release130, Release140, Release150, Release160, Release170, Release180}
-	// Operated are those that have more than a gateway and its client: an API, metrics, and commands
-	// that write configurations.
-	Operated = Releases[1:]
-)
+// Latest is the release that a cluster is upgraded from, and goes back to: 1.9.0. Whoever makes a release names its
+// commit and toolchain here.
+var Latest = newRelease("94e7eb0fa", "go1.27.5")
 
-func newRelease(commit string) *Release {
-	r := &Release{Commit: commit}
+func newRelease(commit, toolchain string) *Release {
+	r := &Release{Commit: commit, Toolchain: toolchain}
 	r.unpack = sync.OnceValues(r.unpackOnce)
 	r.build = sync.OnceValues(r.buildOnce)
 	return r
 }
 
-// BuildReleases builds every release that is not in bin yet. It must run inside [Main]. A release whose commit or
-// modules are missing is an error only with [Install]; otherwise its tests are skipped.
-func BuildReleases() error {
-	var errs []error
-	for _, r := range Releases {
-		if _, err := r.build(); *Install || !errors.As(err, new(lack)) {
-			errs = append(errs, err)
-		}
+// BuildRelease builds [Latest] unless it is in bin. It must run inside [Main]. A missing commit, toolchain or module is an
+// error only with [Install]; otherwise the tests that need the release are skipped.
+func BuildRelease() error {
+	if _, err := Latest.build(); *Install || !errors.As(err, new(lack)) {
+		return err
 	}
-	return errors.Join(errs...)
+	return nil
 }
 
-// BuildReleasesAndTree is [BuildReleases], and also builds the program that [Kzfast] returns.
-func BuildReleasesAndTree() error {
+// BuildReleaseAndTree is [BuildRelease], and also builds the program that [Kzfast] returns.
+func BuildReleaseAndTree() error {
 	_, err := defaultBuild.program()
-	return errors.Join(err, BuildReleases())
+	return errors.Join(err, BuildRelease())
 }
 
 // Program answers the path of its program, which is built once and kept in bin.
@@ -143,7 +115,7 @@ func (r *Release) buildOnce() (string, error) {
 		if err != nil {
 			return r.compile(fresh)
 		}
-		cached := filepath.Join(cache, "kzfast-tests", runtime.Version()+"-"+runtime.GOARCH, r.Commit, "kzfast")
+		cached := filepath.Join(cache, "kzfast-tests", r.Toolchain+"-"+runtime.GOARCH, r.Commit, "kzfast")
 		if err := createOnce(cached, r.compile); err != nil {
 			return err
 		}
@@ -176,11 +148,12 @@ func (r *Release) compile(path string) error {
 	}
 	build := GoBuild("-buildvcs=false", "-ldflags", "-s -w -X main.commit="+r.Commit, "-o", path, "./cmd/kzfast")
 	build.Dir = source
+	build.Env = append(build.Env, "GOTOOLCHAIN="+r.Toolchain) // Go downloads it unless it is the local one
 	if !*Install {
 		build.Env = append(build.Env, "GOPROXY=off")
 	}
-	if out, err := build.CombinedOutput(); strings.Contains(string(out), "GOPROXY=off") {
-		return lack{fmt.Errorf("the Go modules of the release %s are not on this machine: make deps", r.Commit)}
+	if out, err := build.CombinedOutput(); bytes.Contains(out, []byte("GOPROXY=off")) || bytes.Contains(out, []byte("toolchain not available")) {
+		return lack{fmt.Errorf("%s or the Go modules of the release %s are not on this machine: make deps", r.Toolchain, r.Commit)}
 	} else if err != nil {
 		return fmt.Errorf("build of %s: %w\n%s", r.Commit, err, out)
 	}

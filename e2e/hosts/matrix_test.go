@@ -85,20 +85,20 @@ func TestHosts(t *testing.T) {
 	), func(t *testing.T, p position) { p.wantPass(t, tree) })
 }
 
-// A cluster in the middle of an upgrade passes every cell that 1.5.0 passes alone, whichever member is harmed.
+// A cluster in the middle of an upgrade passes every cell that the latest release passes alone, whichever member is harmed.
 //
 //ci:slow
 //ci:must-run
-func TestHostsMixedWithRelease150(t *testing.T) {
+func TestHostsMixedWithRelease(t *testing.T) {
 	t.Parallel()
-	old, tree := harness.Release150.Program(t), harness.Kzfast(t)
+	old, tree := harness.Latest.Program(t), harness.Kzfast(t)
 	runCells(t, selected(t, harms, "dhcp-renewal.multicast.gw1", "none.names.gw2"), func(t *testing.T, p position) {
 		var alone error
 		if *fullMatrix { // it is known to pass the quick cells
 			t.Run("alone", func(t *testing.T) { alone = p.newCell(t, only(old)).play(p.harm.script) })
 		}
 		if alone != nil {
-			t.Skipf("1.5.0 fails alone: %v", alone)
+			t.Skipf("the release fails alone: %v", alone)
 		}
 		t.Run("old-victim", func(t *testing.T) { p.wantPass(t, programs{victim: old, partner: tree, author: old}) })
 		t.Run("old-partner", func(t *testing.T) { p.wantPass(t, programs{victim: tree, partner: old, author: old}) })

@@ -11,7 +11,7 @@ import (
 	"github.com/kzfast/kzfast/e2e/harness"
 )
 
-// TestCheckWarnsOfAZoneInABackendURL also runs release 1.8.0, which is silent. No client asks for the backend.
+// The warning comes although no client asks for the backend.
 func TestCheckWarnsOfAZoneInABackendURL(t *testing.T) {
 	t.Parallel()
 	r := harness.NewRig(t, 1)
@@ -20,14 +20,8 @@ func TestCheckWarnsOfAZoneInABackendURL(t *testing.T) {
 	c := m.Connect(t, "/echo")
 	c.Says(t, "the other services work")
 	c.Hears(t, "the other services work")
-	warns := func(program string) bool {
-		said := harness.Output(t, exec.Command(program, "check", filepath.Join(r.Dir, m.Name+".xml")))
-		return strings.Contains(said, "cannot work: an IPv6 zone")
-	}
-	if !warns(harness.Kzfast(t)) {
-		t.Error("check does not warn")
-	}
-	if warns(harness.Release180.Program(t)) {
-		t.Error("1.8.0 warns too")
+	said := harness.Output(t, exec.Command(harness.Kzfast(t), "check", filepath.Join(r.Dir, m.Name+".xml")))
+	if !strings.Contains(said, "cannot work: an IPv6 zone") {
+		t.Errorf("check does not warn:\n%s", said)
 	}
 }

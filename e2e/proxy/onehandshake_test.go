@@ -147,16 +147,6 @@ func TestBalancerSendsOneHandshakeToSeveralTargets(t *testing.T) {
 	}
 }
 
-//ci:slow
-func TestBalancerOfRelease180RepeatsHandshakes(t *testing.T) {
-	t.Parallel()
-	if got, _ := playSeveralTargets(t, harness.Release180.Program(t)); got.refused == 0 || got.handshakes == got.clients {
-		t.Errorf("the test misses the fault: %+v", got)
-	} else {
-		t.Logf("%+v", got)
-	}
-}
-
 // startTornado starts Tornado, and returns its address.
 func startTornado(t *testing.T, r *harness.Rig) (addr string, tornado *harness.Process) {
 	packages, err := harness.PipInstall("python3", "libraries/python/requirements.txt")
@@ -207,51 +197,35 @@ func TestOnlyTheFirstClientsMeetTornadosCompression(t *testing.T) {
 func TestTornadoCostsOtherServersNoCompression(t *testing.T) {
 	t.Parallel()
 	harness.Need(t, harness.NodeModules)
-	for name, program := range map[string]string{"tree": harness.Kzfast(t), "1.8.0": harness.Release180.Program(t)} {
-		t.Run(name, func(t *testing.T) {
-			r := harness.NewRig(t, 1)
-			tornado, _ := startTornado(t, r)
-			ip, port := r.Network+".241", harness.Itoa(harness.FreePort())
-			node := harness.Start(t, r.Dir, "node", nil, harness.Installed(t, "node", "nodejs"), harness.Absolute(t, "node/deflate.js"), ip, port)
-			node.WaitFor("listening", 0, harness.Patience)
-			var isReplaced atomic.Bool
-			router := httptest.NewServer(&httputil.ReverseProxy{Rewrite: func(p *httputil.ProxyRequest) {
-				p.Out.URL.Scheme, p.Out.URL.Host = "http", tornado
-				if p.In.URL.Path == "/node" || isReplaced.Load() {
-					p.Out.URL.Host = ip + ":" + port
-				}
-			}})
-			defer router.Close()
-			m := proxyTo(r, program, router.Listener.Addr().String())
-			want := func(target string, status int) {
-				t.Helper()
-				c, reply, err := harness.Knock(harness.Plain, m.Addr(), "ws://"+m.Addr()+target, browserOffer)
-				if err != nil {
-					t.Fatal(err)
-				}
-				if c.Close(); reply.Status != status {
-					t.Errorf("%s: got %d, want %d", target, reply.Status, status)
-				}
-			}
-			want("/open", http.StatusSwitchingProtocols)
-			want("/room?ticket=1", http.StatusForbidden)
-			want("/node", http.StatusSwitchingProtocols)
-			isReplaced.Store(true)
-			m.Reload()
-			want("/open", http.StatusSwitchingProtocols)
-			want("/room", http.StatusSwitchingProtocols)
-		})
+	r := harness.NewRig(t, 1)
+	tornado, _ := startTornado(t, r)
+	ip, port := r.Network+".241", harness.Itoa(harness.FreePort())
+	node := harness.Start(t, r.Dir, "node", nil, harness.Installed(t, "node", "nodejs"), harness.Absolute(t, "node/deflate.js"), ip, port)
+	node.WaitFor("listening", 0, harness.Patience)
+	var isReplaced atomic.Bool
+	router := httptest.NewServer(&httputil.ReverseProxy{Rewrite: func(p *httputil.ProxyRequest) {
+		p.Out.URL.Scheme, p.Out.URL.Host = "http", tornado
+		if p.In.URL.Path == "/node" || isReplaced.Load() {
+			p.Out.URL.Host = ip + ":" + port
+		}
+	}})
+	defer router.Close()
+	m := proxyTo(r, harness.Kzfast(t), router.Listener.Addr().String())
+	want := func(target string, status int) {
+		t.Helper()
+		c, reply, err := harness.Knock(harness.Plain, m.Addr(), "ws://"+m.Addr()+target, browserOffer)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if c.Close(); reply.Status != status {
+			t.Errorf("%s: got %d, want %d", target, reply.Status, status)
+		}
 	}
-}
-
-//ci:slow
-func TestAllClientsOfRelease180MeetTornadosCompression(t *testing.T) {
-	t.Parallel()
-	for place, prefix := range ticketPrefixes {
-		t.Run(place, func(t *testing.T) {
-			if got, _ := playTornado(t, harness.Release180.Program(t), prefix); got.refused != got.clients {
-				t.Errorf("the test misses the fault: %+v", got)
-			}
-		})
-	}
+	want("/open", http.StatusSwitchingProtocols)
+	want("/room?ticket=1", http.StatusForbidden)
+	want("/node", http.StatusSwitchingProtocols)
+	isReplaced.Store(true)
+	m.Reload()
+	want("/open", http.StatusSwitchingProtocols)
+	want("/room", http.StatusSwitchingProtocols)
 }

@@ -14,7 +14,6 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"sync"
 	"syscall"
@@ -333,51 +332,6 @@ func TestCompleteResponseIsDeliveredAfterReload(t *testing.T) {
 		n, err := io.Copy(io.Discard, r.Body)
 		if r.Body.Close(); err != nil || n != queuedBytes {
 			t.Errorf("%s%s: %d of %d bytes, %v", integrity.MarkRead(err), name, n, queuedBytes, err)
-		}
-	}
-}
-
-// Release 1.1.0 cannot read requests in flight: it repeats the idempotent ones, and the others are reset.
-//
-//ci:slow
-func TestDowngradeRepeatsOnlyIdempotentRequests(t *testing.T) {
-	t.Parallel()
-	old, s := harness.Release110.Program(t), newSlowSite(t)
-	s.Terminate()
-	s.Install(harness.Kzfast(t))
-	s.rig.LaunchAgain(s.Member)
-	s.WaitFor(harness.Started, s.Began, harness.Patience)
-	begun := []io.Reader{
-		beginResponse(t, harness.Plain, s.Addr(), "GET /app/rows HTTP/1.0"), beginResponse(t, harness.Plain, s.Addr(), "GET /files/huge HTTP/1.1"),
-	}
-	upgrade(s.Member)
-	begun = append(begun, beginResponse(t, harness.Plain, s.Addr(), "GET /files/huge HTTP/1.1"))
-	idempotent, others := []string{"GET", "PUT", "DELETE"}, []string{"POST", "PATCH"}
-	polls := make(map[string]*bufio.Reader)
-	for _, method := range slices.Concat(idempotent, others) {
-		polls[method] = sendRequest(t, harness.Plain, s.Addr(), method+" /app/"+method+" HTTP/1.1")
-		harness.Eventually(t, harness.Patience, func() bool { return s.app.count("/"+method) == 1 }, "a request does not arrive")
-	}
-	s.Upgrade(harness.Kzfast(t), old)
-	for i, rest := range begun {
-		if _, err := io.Copy(io.Discard, rest); !errors.Is(err, syscall.ECONNRESET) {
-			t.Errorf("response %d ends with %v, want a reset", i, err)
-		}
-	}
-	s.app.release()
-	for _, method := range idempotent {
-		r, err := http.ReadResponse(polls[method], nil)
-		if err != nil {
-			t.Fatalf("%s: %v", method, err)
-		}
-		if body, err := io.ReadAll(r.Body); err != nil || string(body) != lastRow {
-			t.Errorf("%s%s gets %q, %v", integrity.MarkRead(err), method, body, err)
-		}
-		r.Body.Close()
-	}
-	for _, method := range others {
-		if _, err := polls[method].ReadByte(); !errors.Is(err, syscall.ECONNRESET) || s.app.count("/"+method) != 1 {
-			t.Errorf("%s ends with %v, and has arrived %d times", method, err, s.app.count("/"+method))
 		}
 	}
 }

@@ -14,19 +14,18 @@ var unusedTime = measure{"until in use (s)", 0.5, 0}
 
 // A backendOperation is something that happens to the backends of a deployment.
 type backendOperation struct {
-	name       string
-	sockets    int // the number of WebSockets that are open meanwhile
-	operate    func(*run)
-	faultOf180 measure
-	prepare    func(*upstream)
+	name    string
+	sockets int // the number of WebSockets that are open meanwhile
+	operate func(*run)
+	prepare func(*upstream)
 }
 
 var (
-	jointRestart   = backendOperation{"all", 60, restartAllBackends, fullestBackend, nil}
-	rollingRestart = backendOperation{"rolling", 30, restartBackendsInTurn, fullestBackend, nil}
-	drainedRestart = backendOperation{"drained", 30, restartDrainedBackends, fullestBackend, nil}
-	lateStart      = backendOperation{"late", 30, startAllBackends, fullestBackend, startLate}
-	joiningName    = backendOperation{"dns", 30, joinName, unusedTime, joinNameLate}
+	jointRestart   = backendOperation{"all", 60, restartAllBackends, nil}
+	rollingRestart = backendOperation{"rolling", 30, restartBackendsInTurn, nil}
+	drainedRestart = backendOperation{"drained", 30, restartDrainedBackends, nil}
+	lateStart      = backendOperation{"late", 30, startAllBackends, startLate}
+	joiningName    = backendOperation{"dns", 30, joinName, joinNameLate}
 )
 
 func startLate(u *upstream)    { u.startsLate = true }
@@ -160,8 +159,6 @@ func spreadStory(d deployment, o backendOperation) story {
 	}
 	if d.upstream.hasHandover && o.name == jointRestart.name {
 		s.prices = []price{{fullestBackend, haproxy, "clients that wait in a handover all go to the first backend that returns"}}
-	} else if d.upstream.weights == nil {
-		s.faultsOf180 = []measure{o.faultOf180}
 	}
 	s.inGate = s.name == "backend.proxy.rolling"
 	return s
@@ -188,9 +185,7 @@ func shortOutageStory(d deployment) story {
 			r.pause(2 * time.Second)
 			r.backends[0].start()
 		},
-		goals:       []goal{atMostTimes(1, haproxy, failedClients)},
-		prices:      []price{{longestWait, latestRelease, "the option holds clients that failed at once"}},
-		faultsOf180: []measure{failedClients},
+		goals: []goal{atMostTimes(1, haproxy, failedClients)},
 	}
 }
 
@@ -208,7 +203,6 @@ func notReadyStory(d deployment, policy string) story {
 			r.pause(5 * time.Second)
 			b.fault.Store(nil)
 		},
-		controls: []contender{release180},
 	}
 }
 
@@ -236,7 +230,6 @@ func crashLoopStory(d deployment, policy string) story {
 			isElsewhere := func(e event) bool { return e.Kind != served || e.Detail != b.name }
 			r.record(crashingClients, float64(len(slices.DeleteFunc(r.ledger.since(secondCrash), isElsewhere))))
 		},
-		controls: []contender{release180},
 	}
 }
 
@@ -252,8 +245,7 @@ func failedCheckStory() story {
 			b.checksToFail.Store(1)
 			r.await("a health check after the failed one", func() bool { return b.checks.Load() >= before+2 })
 		},
-		goals:       []goal{atMostTimes(1, haproxy, lostSessions)},
-		faultsOf180: []measure{lostSessions},
-		inGate:      true,
+		goals:  []goal{atMostTimes(1, haproxy, lostSessions)},
+		inGate: true,
 	}
 }

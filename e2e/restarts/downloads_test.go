@@ -53,7 +53,6 @@ func lateDownloadStory() story {
 	s.name += ".late"
 	s.operate = stopBetweenDownloads
 	s.goals, s.controls = []goal{atMost(failedDownloads, 0), atMost(truncatedDownloads, 0), atMost(droppedClients, 0)}, nil
-	s.faultsOf180 = []measure{failedDownloads}
 	return s
 }
 

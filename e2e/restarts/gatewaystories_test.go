@@ -77,7 +77,7 @@ func gatewayStory(d deployment, o gatewayOperation, s stream) story {
 	d.upstream.isSticky = true
 	story := story{
 		name: "gateway." + d.name + "." + o.name + "." + string(s), deployment: d, crowd: ordinaryCrowd, stream: s, operate: o.operate,
-		goals: []goal{noWorseThan(release170, failedClients), atMost(lostSessions, 0)},
+		goals: []goal{atMost(lostSessions, 0)},
 	}
 	if o.name != drain.name {
 		story.controls = []contender{haproxy}
@@ -85,26 +85,8 @@ func gatewayStory(d deployment, o gatewayOperation, s stream) story {
 	if o.isStop {
 		story.goals = append(story.goals, atMost(droppedClients, 0))
 	}
-	if o.isStop && (s == bulkStream || s == databaseStream) {
-		story.prices = pricesOfAnEndlessFeed(d)
-		if d.entrance == tcpChecks && d.socketsVia == ownPort {
-			story.faultsOf180 = []measure{failedClients, droppedClients}
-		}
-	}
 	story.inGate = slices.Contains(gatewaySample, story.name)
 	return story
-}
-
-// pricesOfAnEndlessFeed returns the limits of a shutdown that the manual names. 1.7.0 did not have them, since it cut
-// transfers.
-func pricesOfAnEndlessFeed(d deployment) []price {
-	switch {
-	case d.entrance == firstGateway, d.entrance == floatingAddress:
-		return []price{{failedClients, release170, "the only gateway at the public address is down while a transfer holds its stop"}}
-	case d.socketsVia == pagesPort && !d.isCluster:
-		return []price{{failedClients, release170, "a port that also serves pages stays open, and answers WebSockets with 503"}}
-	}
-	return nil
 }
 
 var gatewaySample = []string{

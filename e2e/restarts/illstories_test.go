@@ -25,12 +25,6 @@ var (
 	readmissionTime = measure{"until it serves again (s)", 5, 0}
 )
 
-// illMemberPrices are what an ill member costs more than in 1.8.0.
-var illMemberPrices = []price{
-	{failedClients, release180, "a verdict waits for a control"},
-	{relayedClients, release180, "every ill member is avoided, so the clients that reach one are relayed"},
-}
-
 // illStories has healthy clusters that must be left alone, and clusters with a member that must be avoided.
 func illStories() []story {
 	stories := slices.Concat(healthyFleetStories(), illMemberStories())
@@ -48,34 +42,28 @@ func healthyFleetStories() []story {
 	floating, shedding := behindFloating, behindDNS
 	floating.affinity, shedding.affinity = "none", "none"
 	floating.upstream.count, shedding.upstream.count = 1, 1
-	staysAtEntry := []price{{fullestGateway, release180, "clients stay at the member that they reach, which is the only entry"}}
 	return []story{{
 		name: "one-failing-user", deployment: withOwnBackends(behindDNS), operate: failBesideRegulars(1, 2),
-		goals:       []goal{atMostTimes(1, observe, movedUsers)},
-		faultsOf180: []measure{movedUsers},
+		goals: []goal{atMostTimes(1, observe, movedUsers)},
 	}, {
 		// These failures bring a verdict, which must release only the clients that it has met.
 		name: "broken-page", deployment: withOwnBackends(behindDNS), operate: failBesideRegulars(3, 1),
 		goals: []goal{atMostTimes(1, observe, movedUsers)},
 	}, {
 		name: "slow-deploy", deployment: withOwnBackends(behindDNS), operate: deploySlowly,
-		crowd:  []group{newcomers("new-socket", 5, (*user).openSocket), residents("socket", 20, reconnectToFirstMember)},
-		goals:  []goal{atMost(movedUsers, 0)},
-		prices: []price{{failedClients, release180, "a verdict waits for a control"}},
+		crowd: []group{newcomers("new-socket", 5, (*user).openSocket), residents("socket", 20, reconnectToFirstMember)},
+		goals: []goal{atMost(movedUsers, 0)},
 	}, {
 		// Without new clients, only one with a cookie could be the control.
 		name: "slow-deploy-quiet", deployment: withOwnBackends(behindFloating), crowd: sockets, operate: deploySlowly,
 		goals: []goal{atMost(movedUsers, 0)},
 	}, {
 		name: "short-shared-outage", deployment: floating, crowd: sockets, operate: failAllBackendsFor(3 * time.Second),
-		goals:       []goal{{relayedClients, observe, 1, maxControls}},
-		prices:      staysAtEntry,
-		faultsOf180: []measure{relayedClients},
-		inGate:      true,
+		goals:  []goal{{relayedClients, observe, 1, maxControls}},
+		inGate: true,
 	}, {
 		name: "long-shared-outage", deployment: floating, crowd: sockets, operate: failAllBackendsFor(55 * time.Second),
-		goals:  []goal{{relayedClients, observe, 1, maxControls}},
-		prices: staysAtEntry,
+		goals: []goal{{relayedClients, observe, 1, maxControls}},
 	}, {
 		name: "shedding-backend", deployment: shedding, crowd: sockets, operate: shedMostClients,
 		goals: []goal{{relayedClients, observe, 1, maxControls}},
@@ -91,8 +79,7 @@ func illMemberStories() []story {
 		goals: []goal{atMost(lateFailures, maxLateFailures)},
 	}, {
 		name: "two-of-three", deployment: behindDNS, crowd: crowd, operate: failBackends(2),
-		goals:       []goal{atMost(lateFailures, maxLateFailures)},
-		faultsOf180: []measure{lateFailures},
+		goals: []goal{atMost(lateFailures, maxLateFailures)},
 	}, {
 		name: "one-client-address", deployment: oneAddress, crowd: crowd, operate: failBackends(1),
 		goals: []goal{atMost(lateFailures, maxLateFailures)},
@@ -101,8 +88,7 @@ func illMemberStories() []story {
 		goals: []goal{atMost(lateFailures, maxLateFailures)},
 	}, {
 		name: "chromium", deployment: behindDNS, crowd: append([]group{chromiumUser}, crowd...), operate: failBackendOfPage,
-		goals:       []goal{atMost(pageWait, maxPageWait)},
-		faultsOf180: []measure{pageWait},
+		goals: []goal{atMost(pageWait, maxPageWait)},
 	}, {
 		name: "deploy", deployment: behindDNS, crowd: crowd, operate: deployToFirstBackend,
 		goals: []goal{atMost(readmissionTime, maxReadmissionTime)},
@@ -112,7 +98,6 @@ func illMemberStories() []story {
 	}}
 	for i := range stories {
 		stories[i].deployment = withOwnBackends(stories[i].deployment)
-		stories[i].prices = illMemberPrices
 	}
 	return stories
 }

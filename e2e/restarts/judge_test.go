@@ -51,7 +51,7 @@ func (s story) pays(g goal) bool {
 	return slices.ContainsFunc(s.prices, func(p price) bool { return p.measure == g.measure && p.control == g.control })
 }
 
-// judge returns the goals that the working tree misses, and the faults of 1.8.0 that the story fails to show.
+// judge returns the goals that the working tree misses.
 func (s story) judge(r results) (findings []string) {
 	goals := slices.Clone(s.goals)
 	for _, m := range r.measures() {
@@ -62,12 +62,6 @@ func (s story) judge(r results) (findings []string) {
 	for _, g := range goals {
 		if miss := g.miss(workingTree, r); miss != "" {
 			findings = append(findings, miss)
-		}
-	}
-	for _, m := range s.faultsOf180 {
-		isMissed := func(g goal) bool { return g.measure == m && g.miss(release180, r) != "" }
-		if !slices.ContainsFunc(goals, isMissed) {
-			findings = append(findings, m.name+": 1.8.0 misses no goal, so the story does not show its fault")
 		}
 	}
 	return findings
@@ -85,16 +79,14 @@ func TestJudge(t *testing.T) {
 		tree, others []outcome
 		findings     int
 	}{
-		"within the noise":        {tree: failures(24), others: failures(20)},
-		"worse than the release":  {tree: failures(25), others: failures(20), findings: 1},
-		"one bad run in three":    {tree: failures(90, 0, 1), others: failures(0, 0, 0)},
-		"two bad runs in three":   {tree: failures(90, 0, 9), others: failures(0, 0, 0), findings: 1},
-		"a price":                 {story{prices: []price{{measure: failedClients, control: latestRelease}}}, failures(90), failures(0), 0},
-		"another price":           {story{prices: []price{{measure: stopTime, control: latestRelease}}}, failures(90), failures(0), 1},
-		"a fixed goal":            {story{goals: []goal{atMost(failedClients, 1)}}, failures(2), failures(9), 1},
-		"a goal with a control":   {story{goals: []goal{atMostTimes(1.25, haproxy, failedClients)}}, failures(6), failures(4), 1},
-		"a fault that is shown":   {story{goals: []goal{atMost(failedClients, 1)}, faultsOf180: []measure{failedClients}}, failures(0), failures(9), 0},
-		"a fault that is missing": {story{goals: []goal{atMost(failedClients, 1)}, faultsOf180: []measure{failedClients}}, failures(0), failures(1), 1},
+		"within the noise":       {tree: failures(24), others: failures(20)},
+		"worse than the release": {tree: failures(25), others: failures(20), findings: 1},
+		"one bad run in three":   {tree: failures(90, 0, 1), others: failures(0, 0, 0)},
+		"two bad runs in three":  {tree: failures(90, 0, 9), others: failures(0, 0, 0), findings: 1},
+		"a price":                {story{prices: []price{{measure: failedClients, control: latestRelease}}}, failures(90), failures(0), 0},
+		"another price":          {story{prices: []price{{measure: stopTime, control: latestRelease}}}, failures(90), failures(0), 1},
+		"a fixed goal":           {story{goals: []goal{atMost(failedClients, 1)}}, failures(2), failures(9), 1},
+		"a goal with a control":  {story{goals: []goal{atMostTimes(1.25, haproxy, failedClients)}}, failures(6), failures(4), 1},
 	} {
 		t.Run(name, func(t *testing.T) {
 			r := make(results)

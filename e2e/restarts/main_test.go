@@ -41,7 +41,7 @@ func newSuite(t *testing.T) *suite {
 	harness.Need(t, harness.NodeModules)
 
 	// The builds come first, so that no story competes with the compiler.
-	for _, c := range []contender{workingTree, latestRelease, release180, release170} {
+	for _, c := range []contender{workingTree, latestRelease} {
 		c.program(t)
 	}
 	free := harness.FreePort

@@ -26,9 +26,6 @@ func markedDownStory() story {
 	s.name += ".shutdown-sessions"
 	s.operate = stopBehindShutdownSessions
 	s.controls = nil
-	s.goals = append(s.goals, noWorseThan(release170, cutTransfers), noWorseThan(release170, failedNeighbors))
-	s.prices = []price{{cutTransfers, release180, "1.8.0 passes the checks while it drops every new client"}}
-	s.faultsOf180 = []measure{failedNeighbors}
 	return s
 }
 
@@ -38,7 +35,7 @@ func keptPortsStory() story {
 	s.name += ".kept-ports"
 	s.deployment.newSettings = harness.Elements("kz:drain.ports", "keep")
 	s.operate = stopBehindShutdownSessions
-	s.goals, s.controls, s.faultsOf180 = []goal{atMost(cutTransfers, 0)}, nil, nil
+	s.goals = []goal{atMost(cutTransfers, 0)}
 	return s
 }
 

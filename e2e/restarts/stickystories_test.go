@@ -49,9 +49,8 @@ func handshakeSessionStory() story {
 				u.openSocket()
 			}
 		},
-		goals:       []goal{atMostTimes(1, haproxy, lostSessions), atMost(failedClients, 0)},
-		faultsOf180: []measure{lostSessions},
-		inGate:      true,
+		goals:  []goal{atMostTimes(1, haproxy, lostSessions), atMost(failedClients, 0)},
+		inGate: true,
 	}
 }
 
@@ -79,11 +78,6 @@ func socketIOExampleStory() story {
 			}
 		},
 		goals: []goal{atMost(failedClients, 0), atMostTimes(1, haproxy, fullestBackend)},
-		prices: []price{
-			{fullestBackend, release180, "its clients fail, so its backends stay empty"},
-			{longestWait, release180, "its clients fail at once"},
-		},
-		faultsOf180: []measure{failedClients},
 	}
 }
 
@@ -98,15 +92,14 @@ func pollingRestartStory(name string, u upstream) story {
 			r.clients.Go(r.visitDuringStart)
 			r.socketIO.tellAll("start", 300*time.Millisecond)
 			settled := time.Now().Add(settleTime)
-			r.pause(18 * time.Second) // longer than the backoff of 1.8.0
+			r.pause(18 * time.Second) // longer than any backoff
 			r.record(lateLostSessions, float64(len(r.eventsOf(lostSession, settled))))
 		},
-		goals:       []goal{atMost(lateLostSessions, 0), noWorseThan(haproxy, lostSessions)},
-		faultsOf180: []measure{lateLostSessions},
+		goals: []goal{atMost(lateLostSessions, 0), noWorseThan(haproxy, lostSessions)},
 	}
 }
 
-// visitDuringStart sends requests while only some backends are back. The first success makes 1.8.0 probe the others too
+// visitDuringStart sends requests while only some backends are back. The first success must not make the gateway probe the others too
 // early, and then back off. Socket.IO's clients arrive in that interval only by chance.
 func (r *run) visitDuringStart() {
 	for i := range 10 {

@@ -19,11 +19,10 @@ type story struct {
 	// operate begins when the whole crowd has been served. The measures cover the time from then until the crowd is back.
 	operate func(*run)
 
-	controls    []contender // that are only reported; those of the goals and the latest release always run
-	goals       []goal      // besides being no worse than the latest release
-	prices      []price
-	faultsOf180 []measure // in which 1.8.0 must miss a goal
-	inGate      bool
+	controls []contender // that are only reported; those of the goals and the latest release always run
+	goals    []goal      // besides being no worse than the latest release
+	prices   []price
+	inGate   bool
 }
 
 // A contender is a program that takes the place of the gateways.
@@ -36,18 +35,8 @@ type contender struct {
 var (
 	workingTree   = contender{name: "tree"}
 	haproxy       = contender{name: "haproxy"}
-	release170    = contender{name: "1.7.0", release: harness.Release170}
-	release180    = contender{name: "1.8.0", release: harness.Release180}
-	latestRelease = contenderOf(harness.Latest)
+	latestRelease = contender{name: "release", release: harness.Latest}
 )
-
-// contenderOf returns the contender that runs a release, so that no release runs twice under different names.
-func contenderOf(r *harness.Release) contender {
-	if r == release180.release {
-		return release180
-	}
-	return contender{name: "release", release: r}
-}
 
 func (c contender) isWorkingTree() bool { return c.release == nil && c != haproxy }
 
@@ -68,9 +57,6 @@ func (s story) contenders() []contender {
 		if !slices.Contains(all, c) {
 			all = append(all, c)
 		}
-	}
-	if len(s.faultsOf180) > 0 {
-		add(release180)
 	}
 	for _, g := range s.goals {
 		if g.hasControl() {

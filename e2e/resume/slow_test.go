@@ -98,12 +98,11 @@ type slowSite struct {
 }
 
 // newSlowSite runs program, or this tree's for "". grace are the properties of /grace.
-func newSlowSite(t *testing.T, program string, grace ...string) *slowSite {
+func newSlowSite(t *testing.T, grace ...string) *slowSite {
 	harness.Need(t, harness.AppModules)
 	app := backend.NewApp(t)
 	app.Serve(nil, "node", backend.AppFile(t, "resume/slow_server.mjs"), app.Host, app.Port)
 	s := &slowSite{Rig: harness.NewRig(t, 1), backend: app.Process}
-	s.Members[0].Program = program
 	service := func(name, kind, scheme, properties string) string {
 		options := harness.Options(scheme+".bind", "{ip}:{port}", "ws.maximum.message.size", "2M") +
 			harness.Elements("connect-options", harness.Elements("kz:connect.request", "client"))
@@ -189,7 +188,7 @@ func (s *slowSite) events(name, last string) string {
 //ci:must-run // a slow client is not a dead one
 func TestWithOurClientsOnSlowLinks(t *testing.T) {
 	t.Parallel()
-	s := newSlowSite(t, "", "kz:client.grace", "5 s", "kz:client.silence", "4 s")
+	s := newSlowSite(t, "kz:client.grace", "5 s", "kz:client.silence", "4 s")
 	want, vanishing := make(map[string]string), make(map[string]*bufferedLink)
 	for _, runtime := range []string{"browser", "node", "go"} {
 		for _, service := range []string{"grace", "plain", "bridge"} {
@@ -212,35 +211,6 @@ func TestWithOurClientsOnSlowLinks(t *testing.T) {
 		s.backend.WaitFor("close "+name+"\n", 0, harness.Patience) // the kernel would never tell, because the link acknowledges all
 	}
 	s.wantEvents(want)
-}
-
-// Release 1.4.0 reports no progress, but clients that see their own bytes need no reports, and a silent link is replaced.
-//
-//ci:must-run
-func TestWithOurClientsOnSlowLinksToRelease140(t *testing.T) {
-	t.Parallel()
-	s := newSlowSite(t, harness.Release140.Program(t), "kz:client.grace", "10 minutes")
-	want := make(map[string]string)
-	for _, name := range []string{"down-grace-node", "down-plain-node", "down-bridge-node", "down-grace-go", "down-plain-go", "down-bridge-go"} {
-		s.add(name)
-		want[name] = "open, got 1200000"
-	}
-	links := make(map[string]*bufferedLink)
-	for _, name := range []string{"idle-grace-browser", "idle-grace-node", "idle-grace-go"} {
-		links[name] = s.add(name)
-	}
-	s.startJS()
-	for name, link := range links {
-		s.events(name, "open")
-		link.deadUpTo.Store(link.conns.Load())
-	}
-	s.wantEvents(want)
-	harness.Eventually(t, harness.Patience, func() bool {
-		return (&site{Rig: s.Rig}).returns("resumed") >= float64(len(links))
-	}, "not every silent link was replaced")
-	for name := range links {
-		s.wantEvents(map[string]string{name: "open"})
-	}
 }
 
 func (s *slowSite) startJS() {

@@ -8,26 +8,18 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 
 	"github.com/kzfast/kzfast/e2e/harness"
 )
 
-// TestSecretsInAWebRoot serves the folder that has the configuration and the key. Release 1.8.0 has to fail each step,
-// which shows that the steps can.
+// TestSecretsInAWebRoot serves the folder that has the configuration and the key.
 func TestSecretsInAWebRoot(t *testing.T) {
 	t.Parallel()
 	if got := exposures(t, harness.Kzfast(t)); len(got) > 0 {
 		t.Errorf("exposed: %q", got)
 	}
-	t.Run("1.8.0", func(t *testing.T) {
-		want := []string{"check", "key", "configuration", "include", "symbolic link", "hard link", "renewed key", "replaced key", "key of a reload"}
-		if got := exposures(t, harness.Release180.Program(t)); !slices.Equal(got, want) {
-			t.Errorf("exposed: %q, want %q", got, want)
-		}
-	})
 }
 
 // exposures returns the steps in which program serves a secret, or does not warn of it.

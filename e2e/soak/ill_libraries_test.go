@@ -24,16 +24,14 @@ type illLibrary struct {
 	program illness.Library
 }
 
-// illLibraries are the Go client and kzfast.js of every release and of the working tree.
+// illLibraries are the Go client and kzfast.js of the latest release and of the working tree.
 type illLibraries []illLibrary
 
 func buildIllLibraries(t *testing.T) (libraries illLibraries) {
 	add := func(name, root string) {
 		libraries = append(libraries, illLibrary{"go-" + name, illness.GoLibrary(t, name, root)}, illLibrary{"js-" + name, illness.JSLibrary(t, root)})
 	}
-	for _, release := range harness.Releases {
-		add(release.Commit, release.Source(t))
-	}
+	add(harness.Latest.Commit, harness.Latest.Source(t))
 	add("tree", "..")
 	return libraries
 }

@@ -105,7 +105,7 @@ func drillComparisons(t *testing.T, p proxy) {
 	againstRelease(t, fmt.Sprintf("host-dies/%s", p), c)
 }
 
-// drillRollback adds a row for the clients that are waiting when the survivor goes back to release 1.4.0. Later
+// drillRollback adds a row for the clients that are waiting when the survivor goes back to the latest release. Later
 // attempts meet only that release, and do not count.
 func drillRollback(t *testing.T, p proxy) {
 	name := "rollback/" + string(p)

@@ -6,7 +6,6 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
-	"syscall"
 	"testing"
 	"time"
 
@@ -16,7 +15,7 @@ import (
 
 //ci:must-run // a reload, an upgrade or a rollback loses no client that waits for one
 func TestStormAcrossReload(t *testing.T) {
-	stormAcross(t, 5, func(s *site) {
+	stormAcross(t, func(s *site) {
 		m := s.survivors[0]
 		file := filepath.Join(s.rig.Dir, m.Name+".xml")
 		changed := strings.Replace(string(harness.ReadFile(s.t, file)), "</type>", "</type>"+harness.Props("kz:request.header.set", "X-Reloaded: yes"), 1)
@@ -29,28 +28,22 @@ func TestStormAcrossReload(t *testing.T) {
 
 //ci:must-run // a reload, an upgrade or a rollback loses no client that waits for one
 func TestStormAcrossUpgrade(t *testing.T) {
-	stormAcross(t, 5, func(s *site) {
+	stormAcross(t, func(s *site) {
 		s.survivors[0].ReplaceProgram()
 		s.reload(api.Exec)
 	})
 }
 
-// Release 1.4.0 paces nothing, and its timeouts would fail clients on a busy machine. So the backend has a longer
-// listen queue, and is fast after the rollback. In the drill's cells "rollback" it stays slow.
-//
 //ci:slow
 //ci:must-run // a reload, an upgrade or a rollback loses no client that waits for one
 func TestStormAcrossRollback(t *testing.T) {
-	harness.Release140.Program(t)
-	stormAcross(t, 128, func(s *site) {
-		s.rollBack()
-		s.backends[0].Signal(syscall.SIGUSR1)
-	})
+	harness.Latest.Program(t)
+	stormAcross(t, (*site).rollBack)
 }
 
 func (s *site) rollBack() {
 	s.t.Helper()
-	s.survivors[0].Upgrade(harness.Kzfast(s.t), harness.Release140.Program(s.t))
+	s.survivors[0].Upgrade(harness.Kzfast(s.t), harness.Latest.Program(s.t))
 }
 
 func (s *site) reload(want api.ReloadMethod) {
@@ -62,12 +55,12 @@ func (s *site) reload(want api.ReloadMethod) {
 
 // stormAcross runs an operation on the survivor while clients wait for the backend. Each of them must be served, or be told
 // to retry.
-func stormAcross(t *testing.T, queue int, operation func(*site)) {
+func stormAcross(t *testing.T, operation func(*site)) {
 	t.Parallel()
 	for _, p := range serviceTypes {
 		t.Run(string(p), func(t *testing.T) {
 			t.Parallel()
-			c := cell{proxy: p, clients: smallStorm, backend: backendSpec{program: python, queue: queue, login: 20 * time.Millisecond}}
+			c := cell{proxy: p, clients: smallStorm, backend: backendSpec{program: python, queue: 5, login: 20 * time.Millisecond}}
 			c.midway, c.upgradable = operation, true
 			o := c.run(t)
 			t.Log(o)

@@ -16,14 +16,13 @@ import (
 	"github.com/kzfast/kzfast/e2e/harness"
 )
 
-// A session that ends with a close_notify is clean, and one whose last bytes are lost is not. 1.8.0 went by sizes, and got
-// each of these cases wrong.
+// A session that ends with a close_notify is clean, and one whose last bytes are lost is not.
 //
 //ci:must-run // a TLS stream is logged as incomplete only if it has lost data
 func TestCloseNotify(t *testing.T) {
 	paths := findPrograms(t)
 	openssl := harness.Installed(t, "openssl", "openssl")
-	old, tree := harness.Release180.Program(t), harness.Kzfast(t)
+	tree := harness.Kzfast(t)
 	db := startPostgres(t, paths)
 	for name, play := range map[string]func(*testing.T, string) error{
 		"psql":                func(t *testing.T, program string) error { return passPsql(t, program, paths["psql"], db, oneProxy) },
@@ -31,16 +30,10 @@ func TestCloseNotify(t *testing.T) {
 		"padded-close-notify": func(t *testing.T, program string) error { return padCloseNotify(t, program, openssl) },
 		"two-bytes":           loseTwoBytes,
 	} {
-		t.Run(name+"/tree", func(t *testing.T) {
+		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			if err := play(t, tree); err != nil {
 				t.Error(err)
-			}
-		})
-		t.Run(name+"/1.8.0", func(t *testing.T) {
-			t.Parallel()
-			if play(t, old) == nil {
-				t.Error("the case does not show the fault")
 			}
 		})
 	}

@@ -15,12 +15,7 @@ import (
 
 // kzfast returns the path of the route's program.
 func (r *run) kzfast() string {
-	switch r.via {
-	case release170:
-		return harness.Release170.Program(r.t)
-	case release180:
-		return harness.Release180.Program(r.t)
-	case latestRelease:
+	if r.via == latestRelease {
 		return harness.Latest.Program(r.t)
 	}
 	return harness.Kzfast(r.t)

@@ -59,8 +59,6 @@ func newSuite(t *testing.T) *suite {
 
 	// The builds come first, so that no story competes with the compiler.
 	harness.Latest.Program(t)
-	harness.Release170.Program(t)
-	harness.Release180.Program(t)
 	harness.Kzfast(t)
 
 	s.tunnelKey = harness.ClusterKey(t)

@@ -22,8 +22,6 @@ type proxy string
 const (
 	direct        proxy = "direct"
 	haproxy       proxy = "haproxy"
-	release170    proxy = "1.7.0"
-	release180    proxy = "1.8.0"
 	latestRelease proxy = "release"
 	workingTree   proxy = "tree"
 )

@@ -17,18 +17,8 @@ type story struct {
 
 	exception    exception
 	mustComplete bool // whatever the controls do
-	finds        knownFault
 	inGate       bool
 }
-
-// A knownFault is what a story must find in a release. That shows that the story can fail.
-type knownFault struct {
-	route route
-	fault fault
-}
-
-func in170(f fault) knownFault           { return knownFault{route{release170, oneProxy}, f} }
-func in180(f fault, l layout) knownFault { return knownFault{route{release180, l}, f} }
 
 // A program starts a server and a client, calls [run.causeEvent] when they are under way, and records the outcome.
 type program struct {

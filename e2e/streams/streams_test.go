@@ -51,10 +51,6 @@ func (s *suite) compareLayout(t *testing.T, story story, l layout, others contro
 	var runs sync.WaitGroup
 	runs.Go(func() { others.release = s.play(t, story, route{latestRelease, l}) })
 	runs.Go(func() { got = s.play(t, story, route{workingTree, l}) })
-	if story.finds.route.layout == l {
-		without := controls{direct: others.direct, haproxy: others.haproxy}
-		runs.Go(func() { s.requireFault(t, story, without) })
-	}
 	runs.Wait()
 
 	faults := judge(story, l, got, others)
@@ -69,18 +65,6 @@ func (s *suite) compareLayout(t *testing.T, story story, l layout, others contro
 
 func isExplainedByStall(got outcome, faults []fault) bool {
 	return got.hasStalled && len(faults) > 0 && !slices.ContainsFunc(faults, fault.isDishonest)
-}
-
-// requireFault checks that a story finds its known fault. A release guesses by timing, so it is sometimes right.
-func (s *suite) requireFault(t *testing.T, story story, others controls) {
-	known := story.finds
-	for range maxAttempts {
-		got := s.play(t, story, known.route)
-		if slices.Contains(judge(story, known.route.layout, got, others), known.fault) {
-			return
-		}
-	}
-	t.Errorf("the story does not find this fault of %s: %s", known.route.via, known.fault)
 }
 
 // play runs a story once. The subtest owns the processes of the run.

@@ -7,23 +7,21 @@ import (
 )
 
 var stories = []story{
-	// The faults of 1.7.0.
-	{program: logger, traffic: chatty, event: serverRestarted, finds: in170(acceptsWrites), inGate: true},
-	{program: psqlExport, traffic: chatty, event: clientKilled, finds: in170(acceptsWrites)},
-	{program: curlDownload, traffic: senderPaced, event: sigterm, finds: in170(hidesCut), inGate: true},
-	{program: curlDownload, traffic: senderPaced, event: drainDeadline, finds: in170(hidesCut), inGate: true},
-	{program: scpUpload, traffic: senderPaced, event: sigterm, finds: in170(doesNotComplete)},
-	{program: psqlImport, traffic: senderPaced, event: sigterm, finds: in170(hidesCompletion), inGate: true},
-	{program: psqlSleep, traffic: waiting, event: sigterm, exception: slowStream, finds: in170(cutsAndWaits), inGate: true},
-	{program: curlToWebsocketd, traffic: waiting, event: ordinaryEnd, connect: webSocket, mustComplete: true, finds: in170(doesNotComplete), inGate: true},
-	{program: ncToWebsocketd, traffic: receiverPaced, event: ordinaryEnd, connect: webSocket, mustComplete: true, finds: in170(doesNotComplete)},
-	{program: fiveMessages(8 * time.Second), traffic: waiting, event: sigterm, accept: webSocket, finds: in170(hidesCut)},
-	{program: fiveMessages(33 * time.Second), traffic: waiting, event: ordinaryEnd, accept: webSocket, finds: in170(hidesCut)},
-
-	// The faults of 1.8.0.
-	{program: mysqlQueries, traffic: chatty, event: sigterm, finds: in180(doesNotComplete, oneProxy), inGate: true},
-	{program: psqlKilled, traffic: waiting, event: sigterm, finds: in180(cutsAndWaits, pair)},
-	{program: gitPush, traffic: waiting, event: sigterm, finds: in180(hidesCompletion, oneProxy)},
+	// Ends that a proxy easily gets wrong.
+	{program: logger, traffic: chatty, event: serverRestarted, inGate: true},
+	{program: psqlExport, traffic: chatty, event: clientKilled},
+	{program: curlDownload, traffic: senderPaced, event: sigterm, inGate: true},
+	{program: curlDownload, traffic: senderPaced, event: drainDeadline, inGate: true},
+	{program: scpUpload, traffic: senderPaced, event: sigterm},
+	{program: psqlImport, traffic: senderPaced, event: sigterm, inGate: true},
+	{program: psqlSleep, traffic: waiting, event: sigterm, exception: slowStream, inGate: true},
+	{program: curlToWebsocketd, traffic: waiting, event: ordinaryEnd, connect: webSocket, mustComplete: true, inGate: true},
+	{program: ncToWebsocketd, traffic: receiverPaced, event: ordinaryEnd, connect: webSocket, mustComplete: true},
+	{program: fiveMessages(8 * time.Second), traffic: waiting, event: sigterm, accept: webSocket},
+	{program: fiveMessages(33 * time.Second), traffic: waiting, event: ordinaryEnd, accept: webSocket},
+	{program: mysqlQueries, traffic: chatty, event: sigterm, inGate: true},
+	{program: psqlKilled, traffic: waiting, event: sigterm},
+	{program: gitPush, traffic: waiting, event: sigterm},
 
 	// Ordinary ends.
 	{program: curlDownload, traffic: receiverPaced, event: ordinaryEnd},
@@ -49,7 +47,7 @@ var stories = []story{
 	{program: curlDownload, traffic: receiverPaced, event: sigterm},
 	{program: curlDownload, traffic: senderPaced, event: sigterm, accept: tlsSocket, connect: unixSocket},
 	{program: curlDownload, traffic: chatty, event: sigterm, exception: slowStream},
-	{program: curlDownload, traffic: waiting, event: sigterm, exception: slowStream, finds: in170(hidesCut)},
+	{program: curlDownload, traffic: waiting, event: sigterm, exception: slowStream},
 	{program: curlDownload, traffic: idle, event: sigterm, exception: slowReply},
 	{program: lineFilter, traffic: chatty, event: sigterm, exception: slowStream},
 	{program: ncSlowJob, traffic: waiting, event: sigterm, exception: halfClosedClient},

@@ -11,7 +11,6 @@ import (
 type Options struct {
 	Port       int    // of all accepts
 	Seed       uint64 // selects the series of [Cases]
-	Release150 bool   // only options that release 1.5.0 knows
 	Authorized bool   // only clients whose login and network pass every rule
 }
 

@@ -83,11 +83,11 @@ func (a *Accept) hosts() []string {
 
 func newConfig(o Options, r *cost.Recipe) *Config {
 	c := &Config{Port: o.Port, Defaults: r.Pick("1.5", ""), HostFallback: r.Bool(), BehindProxy: r.Bool()}
-	c.ConventionsOff = oneIn(r, 6) && !o.Release150
+	c.ConventionsOff = oneIn(r, 6)
 	mainHost := r.Pick(acceptHosts...)
 	for i := range 2 + r.Intn(5) {
 		a := &Accept{Name: fmt.Sprint("s", i), Kind: HTTPProxy, Host: mainHost, Path: "/"}
-		a.ConventionsOff = oneIn(r, 8) && !o.Release150 || c.ConventionsOff
+		a.ConventionsOff = oneIn(r, 8) || c.ConventionsOff
 		// Most sites have a public root, which is the way round the rules of the other accepts.
 		if i > 0 || oneIn(r, 4) {
 			c.place(a, r)
