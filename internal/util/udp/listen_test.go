@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"golang.org/x/net/ipv4"
+
+	"github.com/kzfast/kzfast/internal/testutil/testkit"
 )
 
 func TestListen(t *testing.T) {
@@ -86,6 +88,28 @@ func TestListenAnywhere(t *testing.T) {
 		_ = c.SetReadDeadline(time.Now().Add(10 * time.Second))
 		if n, _, err := c.ReadFromUDPAddrPort(buf); err != nil || string(buf[:n]) != host {
 			t.Errorf("from %s: %q, %v", host, buf[:n], err)
+		}
+	}
+}
+
+// This test runs on every system, since each has its own way to report a datagram's destination.
+func TestGroupSocketDropsUnicast(t *testing.T) {
+	lo, group := loopback(t), netip.MustParseAddr("224.2.2.44")
+	s := testkit.Must(Open(netip.AddrPortFrom(group, 0), lo.Name))
+	defer s.Close()
+	from := testkit.Must(net.ListenUDP("udp4", nil))
+	defer from.Close()
+	if err := ipv4.NewPacketConn(from).SetMulticastInterface(lo); err != nil {
+		t.Fatal(err)
+	}
+	for _, to := range []netip.Addr{netip.MustParseAddr("127.0.0.1"), group} {
+		testkit.Must(from.WriteToUDPAddrPort([]byte(to.String()), netip.AddrPortFrom(to, s.boundTo().Port())))
+	}
+	s.SetReadDeadline(time.Now().Add(10 * time.Second))
+	for got := ""; got != group.String(); {
+		err := s.Receive(make([]byte, 64), func(data []byte, _ Flow) { got = string(data) })
+		if err != nil || got != "" && got != group.String() {
+			t.Fatalf("got the datagram to %q and error %v, want the one to %s", got, err, group)
 		}
 	}
 }

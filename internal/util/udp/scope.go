@@ -5,12 +5,12 @@ import (
 	"sync"
 )
 
-// A groupScope says which multicast datagrams are meant for a socket.
+// A groupScope says which datagrams are meant for a multicast socket.
 //
-// A multicast socket is bound to the wildcard address, so Linux delivers to it every group that any socket on the host
-// has joined, from every interface. Turning IP_MULTICAST_ALL off is not enough: it does not affect queued datagrams,
-// and IPV6_MULTICAST_ALL ignores the interface. It would also silence a feed that arrives on an interface where only
-// another program has joined the group.
+// Such a socket is bound to the wildcard address, so it receives unicast and broadcast datagrams to its port. Linux also
+// delivers every group that any socket on the host has joined, from every interface. Turning IP_MULTICAST_ALL off is
+// not enough: it does not affect queued datagrams, and IPV6_MULTICAST_ALL ignores the interface. It would also silence
+// a feed that arrives on an interface where only another program has joined the group.
 type groupScope struct {
 	group netip.AddrPort
 	index int // index identifies the interface on which the socket has joined. It is 0 while that interface is missing.
@@ -28,7 +28,7 @@ var splitGroups sync.Map
 // admits all datagrams.
 func (g *groupScope) admits(p packetInfo) bool {
 	switch {
-	case g == nil, !p.destination.IsMulticast():
+	case g == nil:
 		return true
 	case p.destination != g.group.Addr():
 		return false
@@ -39,7 +39,7 @@ func (g *groupScope) admits(p packetInfo) bool {
 	return !isSplit
 }
 
-// setScope makes the socket drop multicast datagrams of all groups except the given one. name is the configured
+// setScope makes the socket drop all datagrams that are not addressed to group. name is the configured
 // interface, or "", and index identifies the interface on which the socket has joined.
 func (s *Socket) setScope(group netip.Addr, name string, index int) {
 	if !group.IsMulticast() {

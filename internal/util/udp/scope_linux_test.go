@@ -145,14 +145,15 @@ var scopeScenarios = map[string]func(sharedPort){
 	},
 	"unicast and broadcast to a group's port": func(p sharedPort) {
 		s := p.open(p.own, "eth1")
-		hosts := []string{"fd00::1"}
+		hosts := []string{"fd00::1", "ff02::1"}
 		if p.own.Addr().Is4() {
-			hosts = []string{"10.0.0.1", "10.0.0.255"}
+			hosts = []string{"10.0.0.1", "10.0.0.255", "255.255.255.255", "224.0.0.1"}
 		}
 		for _, host := range hosts {
 			p.send(netip.AddrPortFrom(netip.MustParseAddr(host), p.own.Port()), "eth0", host)
 		}
-		p.want(s, hosts...)
+		p.send(p.own, "eth1", "own")
+		p.want(s, "own")
 	},
 	"queued in the socket of an earlier release": func(p sharedPort) {
 		old := p.joinPlainly(p.own, "eth0")

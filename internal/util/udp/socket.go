@@ -30,7 +30,7 @@ type Socket struct {
 const controlBytes = 128
 
 // Open opens a socket at addr, as [Listen] does for the interface with that name. If addr is a group, the socket receives
-// no other group.
+// only that group's datagrams.
 func Open(addr netip.AddrPort, name string) (*Socket, error) {
 	if addr.Addr().IsMulticast() && name != "" {
 		splitGroups.Store(groupKey(addr.Addr(), addr.Port()), true) // before the first datagram can reach another socket
