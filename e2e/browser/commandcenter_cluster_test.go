@@ -99,6 +99,8 @@ func (madeUpUsers) Login(name, password string, _ netip.Addr) (string, api.Role,
 	return name, role, nil
 }
 
+func (madeUpUsers) Account(who string, _ api.Role) (string, bool) { return who, true }
+
 func (m *madeUp) id() string { return fmt.Sprintf("tcp://10.0.0.%d:5942", m.index+1) }
 
 func (m *madeUp) connect(n int) {

@@ -56,6 +56,10 @@ func (l *listener) admit(folder string, next http.Handler) http.Handler {
 		defer cancel()
 		if e.allowed != nil {
 			defer l.c.open.enter(e.allowed, cancel)()
+			if !e.allowed() { // The body may have taken until after a reload.
+				api.Refuse(w, &api.Problem{Status: http.StatusUnauthorized, Title: "the login has ended"})
+				return
+			}
 		}
 		if e.pass.id != "" {
 			ctx, cancel = context.WithDeadline(ctx, e.pass.lastCall(time.Now()))
@@ -114,15 +118,29 @@ func (l *listener) identify(r *http.Request, e *entry) (o api.Operator, err erro
 		l.c.o.HearLogouts(r.Context()) // another member may know that he has logged out
 		p, ok = passes.find(r, time.Now())
 	}
+	if ok {
+		p, ok = l.verify(p)
+	}
 	switch {
 	case !ok:
 	case passes.covers(p):
-		e.pass, e.allowed = p, func() bool { return !passes.hasEnded(p.id) }
+		e.pass, e.allowed = p, func() bool {
+			now, ok := l.verify(p)
+			return ok && now.account == p.account && !passes.hasEnded(p.id)
+		}
 		return api.Operator{Name: p.user, Role: p.role, Via: "login"}, nil
 	case time.Since(l.c.began) < joinTime && !strings.HasSuffix(r.URL.Path, "/login"):
 		return o, &api.Problem{Status: http.StatusServiceUnavailable, Title: "this member has just started and has not received the list of logouts yet"}
 	}
 	return o, nil
+}
+
+// verify is [passes.verify] with the current users. An invited browser has no account: its user has opened the socket.
+func (l *listener) verify(p pass) (_ pass, ok bool) {
+	if l.kind == invitedListener && p.seal == "" {
+		return p, true
+	}
+	return l.c.passes.verify(p, l.c.rules.Load().users)
 }
 
 // joinTime is how long a member that has started may take to find the others.

@@ -71,9 +71,10 @@ type rules struct {
 	hosts  []string
 }
 
-// Reconfigure replaces the options of the same names.
+// Reconfigure replaces the options of the same names, and ends the requests of those who lose access by that.
 func (c *Control) Reconfigure(users Users, tokens string, hosts []string) {
 	c.rules.Store(&rules{users: users, tokens: tokenFile{path: tokens}, hosts: hosts})
+	c.EndForbidden()
 }
 
 // EndForbidden ends the requests under way whose operators may not go on, as they have logged out or

@@ -19,6 +19,11 @@ type Users interface {
 	// [ErrPassword], [ErrLimited], or why nobody can tell at the moment. It takes as long
 	// as the server that is asked, and is safe for any goroutine.
 	Login(name, password string, client netip.Addr) (who string, role api.Role, err error)
+
+	// Account returns a digest of everything in the configuration on which the login of a user depends, such as the
+	// password and roles in a user file. A login ends when it changes. ok is false if the configuration rules out that
+	// the user has the role. Account asks no server, and is safe for any goroutine.
+	Account(who string, role api.Role) (digest string, ok bool)
 }
 
 // What [Users] answer besides roles.
@@ -65,7 +70,9 @@ func (c *Control) Login(r *http.Request) (any, error) {
 		return nil, c.refuseLogin(given.User, r, err)
 	}
 	o := api.Operator{Name: who, Role: role, Via: "login", From: r.RemoteAddr}
-	cookies, err := e.cookies(c.passes, c.passes.open(who, role, time.Now()))
+	p := c.passes.open(who, role, time.Now())
+	p.account, _ = users.Account(who, role)
+	cookies, err := e.cookies(c.passes, p)
 	if err != nil {
 		return nil, err
 	}

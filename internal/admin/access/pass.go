@@ -2,11 +2,13 @@ package access
 
 import (
 	"crypto/hkdf"
+	"crypto/hmac"
 	"crypto/rand"
 	"crypto/sha256"
 	"encoding/hex"
 	"math"
 	"net/http"
+	"slices"
 	"time"
 
 	"github.com/lestrrat-go/jwx/v3/jwa"
@@ -30,8 +32,12 @@ type pass struct {
 	id    string // of the login; the same in all renewals
 	user  string
 	role  api.Role
-	since time.Time // of the login; a cookie has it in seconds with a fraction, which releases up to 1.1.0 leave out
+	since time.Time // of the login; a cookie has it in seconds with a fraction
 	until time.Time
+
+	// account is the state of the user's account that the login depends on; see [Users]. It is "" for an invitation.
+	// It derives from the password, so a cookie has only its seal, and account is set once that has been verified.
+	account, seal string
 }
 
 // renewed gives a pass that is good for another [idleTime], but not beyond the end of the login.
@@ -99,9 +105,30 @@ func (o *passes) open(user string, role api.Role, now time.Time) pass {
 	return pass{id: rand.Text(), user: user, role: role, since: now}.renewed(now)
 }
 
+// seal returns a keyed hash of the account of p, from which no password can be guessed without the key.
+func (s signer) seal(p pass) string {
+	mac := hmac.New(sha256.New, s.key)
+	mac.Write([]byte("account\n" + p.id + "\n" + p.account))
+	return hex.EncodeToString(mac.Sum(nil)[:16])
+}
+
+// verify compares the account of p with that which users have today, and returns p with it. ok is false if the user
+// has been removed, or the account has changed since the login. A pass without a seal needs only its role.
+func (o *passes) verify(p pass, users Users) (_ pass, ok bool) {
+	if users == nil {
+		return p, false
+	}
+	p.account, ok = users.Account(p.user, p.role)
+	return p, ok && (p.seal == "" || slices.ContainsFunc(o.signers, func(s signer) bool { return s.seal(p) == p.seal }))
+}
+
 func (s signer) sign(p pass) (string, error) {
-	t, err := jwt.NewBuilder().Audience([]string{passAudience}).JwtID(p.id).Subject(p.user).Expiration(p.until).
-		Claim("role", string(p.role)).Claim("since", float64(p.since.UnixMicro())/1e6).Build()
+	claims := jwt.NewBuilder().Audience([]string{passAudience}).JwtID(p.id).Subject(p.user).Expiration(p.until).
+		Claim("role", string(p.role)).Claim("since", float64(p.since.UnixMicro())/1e6)
+	if p.account != "" {
+		claims.Claim("account", s.seal(p))
+	}
+	t, err := claims.Build()
 	if err != nil {
 		return "", err
 	}
@@ -128,6 +155,7 @@ func (o *passes) read(text string, now time.Time) (p pass, ok bool) {
 		if t.Get("role", &role) != nil || t.Get("since", &since) != nil {
 			return p, false
 		}
+		_ = t.Get("account", &p.seal) // it is optional
 		p.role, p.since = api.Role(role), time.UnixMicro(int64(math.Round(since*1e6)))
 		return p, p.role.Known() && now.Before(p.since.Add(loginTime)) && !o.hasEnded(p.id)
 	}

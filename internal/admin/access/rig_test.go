@@ -101,6 +101,9 @@ type staff struct {
 	most    int // logins under way at once
 	now     int
 	waiting chan struct{} // nil: answers at once
+
+	edition string // of all accounts
+	removed string // a user
 }
 
 func (s *staff) Login(name, password string, _ netip.Addr) (string, api.Role, error) {
@@ -117,6 +120,10 @@ func (s *staff) Login(name, password string, _ netip.Addr) (string, api.Role, er
 		return "", "", ErrPassword
 	}
 	return name, map[string]api.Role{"ann": api.Administrator, "vic": api.Viewer}[name], nil
+}
+
+func (s *staff) Account(who string, _ api.Role) (string, bool) {
+	return who + s.edition, who != s.removed
 }
 
 // A browser keeps the cookies of a gateway, and sends what its pages send.

@@ -1,6 +1,7 @@
 package login
 
 import (
+	"crypto/sha256"
 	"encoding/base64"
 	"fmt"
 	"net/netip"
@@ -17,9 +18,10 @@ import (
 
 // operators are the users of a realm who may manage the gateway.
 type operators struct {
-	realm  *realm
-	roles  []string // of administrators, who have all of them
-	viewer string   // role of those who may only look; "*" for every user
+	realm   *realm
+	modules []*conf.LoginModule
+	roles   []string // of administrators, who have all of them
+	viewer  string   // role of those who may only look; "*" for every user
 }
 
 // NewOperators gives the users of the operators' realm; nil when there is none.
@@ -32,7 +34,7 @@ func (l *Logins) NewOperators(cfg *conf.Config) (access.Users, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%s: realm %q: %w", o.RealmAt, o.Realm.Name, err)
 	}
-	return &operators{realm: r, roles: o.Roles, viewer: o.Viewer}, nil
+	return &operators{realm: r, modules: o.Realm.Modules, roles: o.Roles, viewer: o.Viewer}, nil
 }
 
 // Login implements [access.Users].
@@ -51,6 +53,23 @@ func (o *operators) Login(name, password string, client netip.Addr) (who string,
 		return "", "", res.Err
 	}
 	return "", "", access.ErrPassword
+}
+
+// Account implements [access.Users]. The digest leaves out the paths of user files and their other users, so that
+// members whose files differ in these share logins.
+func (o *operators) Account(who string, role api.Role) (digest string, ok bool) {
+	var state []any
+	var roles []string
+	isKnown, asksServer := false, false
+	for _, m := range o.modules {
+		if m.Users == nil { // The roles that a server has reported are not kept, so what they are compared with counts.
+			state, asksServer = append(state, m.Type, m.Success, m.Options, o.roles, o.viewer), asksServer || m.Type != "kz:certificate"
+		} else if u := m.Users.ByName[who]; u != nil {
+			state, isKnown = append(state, m.Success, u.Password, u.Roles), true
+			roles = append(roles, u.Roles...)
+		}
+	}
+	return fmt.Sprintf("%x", sha256.Sum256(fmt.Appendf(nil, "%q", state))), asksServer || isKnown && o.role(roles).Covers(role)
 }
 
 // role is what a user with these roles may do. His name is none of them: the realm may have

@@ -2,8 +2,11 @@ package login
 
 import (
 	"bytes"
+	"crypto/sha256"
 	"fmt"
+	"maps"
 	"math/rand/v2"
+	"slices"
 	"time"
 
 	"github.com/kzfast/kzfast/conf"
@@ -99,11 +102,19 @@ func (r *timedReceiver) release() {
 	}
 }
 
-// identityOf returns a string that differs for realms with different servers or options.
+// identityOf returns a string that differs for realms with different servers, options or user files.
 func identityOf(c *conf.Realm) string {
 	text := c.Name + " " + c.Scheme
 	for _, m := range c.Modules {
 		text += fmt.Sprintf(" %q %q %q", m.Type, m.Success, m.Options) // fmt sorts maps
+		if m.Users != nil {
+			users := sha256.New()
+			for _, name := range slices.Sorted(maps.Keys(m.Users.ByName)) {
+				u := m.Users.ByName[name]
+				users.Write(fmt.Appendf(nil, "%q %q %q", name, u.Password, u.Roles))
+			}
+			text += fmt.Sprintf(" %x", users.Sum(nil))
+		}
 	}
 	return text
 }
