@@ -20,7 +20,7 @@ func (l *loader) checkBinders(g *endpointBuilder) {
 		named := slices.ContainsFunc(r.From, isCertName)
 		r.Certificate = a.TLS && w.verify == tls.RequireAndVerifyClientCert
 		a.Asks = a.Asks || a.TLS && (named || w.verify != tls.NoClientCert)
-		if r.Keys == nil && r.From == nil && !r.Certificate && !w.options.has("kz:reverse.key") {
+		if !r.Certificate && !w.options.has("kz:reverse.key") && !w.options.has("kz:reverse.from") {
 			open = append(open, r)
 		}
 		if w.n == before {
@@ -39,8 +39,21 @@ func (l *loader) checkBinders(g *endpointBuilder) {
 			l.warnf(w.options.pos(w.verifyBy), "KZ-24", "%s: <%s> has no effect, the tunnel endpoint %s has no TLS and requests no certificates; %s", l.service(w.n), w.verifyBy, g.Place, remedy)
 		}
 	}
-	if len(open) > 0 && !g.local() && (!a.TLS || !g.Service.AcceptOptions.TLS.RequiresCertificate()) {
-		l.warnf(open[0].Pos, "KZ-24", "anybody who reaches the tunnel endpoint %s can bind %s and receive its clients; run 'kzfast keys --make FILE' and set FILE as <kz:reverse.key> on both sides, or require certificates with <ssl.verify-client> at a TLS endpoint", g.Place, reversedNames(open))
+	if !a.TLS || !g.Service.AcceptOptions.TLS.RequiresCertificate() {
+		l.checkOpenNames(g, open)
+	}
+}
+
+// checkOpenNames reports the names that any inner gateway could bind. With kz:reverse that is an error even on loopback,
+// which a proxy may expose. KAAZING Gateway's SOCKS options get a warning, since its files must start unedited.
+func (l *loader) checkOpenNames(g *endpointBuilder, open []*Reversed) {
+	const text = "anybody who reaches the tunnel endpoint %s can bind %s and receive its clients; run 'kzfast keys --make FILE' and set FILE as <kz:reverse.key> on both sides, or require certificates with <ssl.verify-client> at a TLS endpoint"
+	own := slices.DeleteFunc(slices.Clone(open), func(r *Reversed) bool { return !g.names[r.Name].options.has("kz:reverse") })
+	switch {
+	case len(own) > 0:
+		l.errorf(own[0].Pos, "KZ-24", text+"; to let anyone bind, add <kz:reverse.from>%s</kz:reverse.from> to <connect-options>", g.Place, reversedNames(own), anyGateway)
+	case len(open) > 0 && !g.local():
+		l.warnf(open[0].Pos, "KZ-24", text, g.Place, reversedNames(open))
 	}
 }
 

@@ -13,7 +13,15 @@ import (
 )
 
 // outerService connects to a name, echoNamed accepts one. Their options are written as tag=value.
+// outerService returns a service that connects to a tunnel name. Anyone may bind that, unless options say who may.
 func outerService(name string, options ...string) string {
+	if all := strings.Join(options, " "); strings.Contains(all, "kz:reverse=") && !strings.Contains(all, "kz:reverse.from=") {
+		options = append(options, "kz:reverse.from=*")
+	}
+	return bareOuterService(name, options...)
+}
+
+func bareOuterService(name string, options ...string) string {
 	path := strings.NewReplacer(":", "", "/", "").Replace(name)
 	return `<service><name>to ` + name + `</name><accept>ws://localhost:8000/` + path + `</accept><connect>` + name +
 		`</connect><type>proxy</type><connect-options>` + elements(options) + `</connect-options></service>`
@@ -159,10 +167,16 @@ func TestReverseFindings(t *testing.T) {
 	crowd := strings.Replace(echoNamed("ws://a/", local), "<type>", more.String()+"<type>", 1)
 	for name, c := range map[string]struct{ body, want, text string }{
 		"key and TLS":            {outerService("ws://a/", secure, "kz:reverse.key=a") + bothStores, "", ""},
-		"open":                   {outerService("ws://a/", secure) + bothStores, "KZ-24 warning", "anybody who reaches"},
-		"open on loopback":       {outerService("ws://a/", local), "", ""},
-		"loopback by name alone": {outerService("ws://a/", local, "tcp.bind=80"), "KZ-24 warning", "anybody who reaches"},
-		"closed by the socket":   {outerService("ws://a/", secure) + echoNamed("wss://edge.test/e", "ssl.verify-client=required") + bothStores, "", ""},
+		"open":                   {bareOuterService("ws://a/", secure) + bothStores, "KZ-24 error", "anybody who reaches"},
+		"open on loopback":       {bareOuterService("ws://a/", local), "KZ-24 error", "<kz:reverse.from>*</kz:reverse.from>"},
+		"open beside a key":      {bareOuterService("ws://a/", local, "kz:reverse.key=a") + bareOuterService("ws://b/", local), "KZ-24 error", "can bind ws://b"},
+		"optional certificate":   {bareOuterService("ws://a/", secure, "ssl.verify-client=optional") + bothStores, "KZ-24 error", "anybody who reaches"},
+		"required certificate":   {bareOuterService("ws://a/", secure, "ssl.verify-client=required") + bothStores, "", ""},
+		"anyone may bind":        {bareOuterService("ws://a/", plain, "kz:reverse.from=*"), "", ""},
+		"anyone in a list":       {bareOuterService("ws://a/", secure, "kz:reverse.from=*, north") + bothStores, "KZ-23 error", "write it alone"},
+		"open SOCKS":             {bareOuterService("ws://a/", "http.transport=socks://edge.test:1080", "socks.mode=reverse"), "KZ-24 warning", "anybody who reaches"},
+		"open SOCKS on loopback": {bareOuterService("ws://a/", "http.transport=socks://localhost:1080", "socks.mode=reverse"), "", ""},
+		"closed by the socket":   {bareOuterService("ws://a/", secure) + echoNamed("wss://edge.test/e", "ssl.verify-client=required") + bothStores, "", ""},
 		"readable":               {echoNamed("ws://a/", plain, "kz:reverse.key=a"), "KZ-24 warning", "can be read"},
 		"key on loopback":        {echoNamed("ws://a/", local, "kz:reverse.key=a"), "", ""},
 		"TLS ends in front":      {outerService("ws://a/", secure, "kz:reverse.key=a", "ssl.encryption=disabled"), "", ""},

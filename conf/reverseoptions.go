@@ -35,7 +35,7 @@ var (
 		row("tcp.bind", BindValue, "", "Listen address of the tunnel endpoint").unset("that of an accept with the same host and port, else the endpoint's; all addresses for a host name in `kz:reverse`"),
 		row("kz:reverse", URIValue, "", "Makes this an outer gateway: the tunnel endpoint (`wss`, `ws`, `ssl` or `tcp`) to listen at. The connects become tunnel names and are not resolved").perHost().needs(NewProcessForTunnels),
 		row("kz:reverse.key", Path, "", "File of keys from `kzfast keys --make`. An inner gateway needs one of them to bind the service's names").needs(NewProcessForTunnels),
-		row("kz:reverse.from", Name, "", "Inner gateways that may bind the service's names, separated by commas: common names or DNS names of client certificates, or `key:ID`. If keys are configured and none is listed, any of them is required as well").unset("any that passes the key and certificate checks").needs(NewProcessForTunnels),
+		row("kz:reverse.from", Name, "", "Inner gateways that may bind the service's names, separated by commas: common names or DNS names of client certificates, or `key:ID`. If keys are configured and none is listed, any of them is required as well. `*` admits any that passes the key and certificate checks: without those, anyone may bind").unset("any that passes the key and certificate checks").needs(NewProcessForTunnels),
 	})
 )
 
@@ -148,8 +148,14 @@ func (l *loader) reverseKeys(n *node, s settings) []ByteKey {
 // keyPrefix marks the items of kz:reverse.from that are key ids.
 const keyPrefix = "key:"
 
+// anyGateway is the value of kz:reverse.from that restricts nothing. It allows a name without a key or certificate check.
+const anyGateway = "*"
+
 // reverseFrom parses kz:reverse.from. Spaces are not separators, because common names contain them.
 func (l *loader) reverseFrom(n *node, s settings, keys []ByteKey) (from []string) {
+	if s.text("kz:reverse.from") == anyGateway {
+		return nil
+	}
 	at := s.pos("kz:reverse.from")
 	for item := range strings.FieldsFuncSeq(s.text("kz:reverse.from"), func(r rune) bool { return r == ',' || r == ';' || r == '\n' }) {
 		item = strings.TrimSpace(item)
@@ -166,6 +172,9 @@ func (l *loader) reverseFrom(n *node, s settings, keys []ByteKey) (from []string
 		if item != "" && !slices.Contains(from, item) {
 			from = append(from, item)
 		}
+	}
+	if slices.Contains(from, anyGateway) {
+		l.errorf(at, "KZ-23", "%s: <kz:reverse.from> has %s in a list; write it alone to admit any inner gateway, or remove it", l.service(n), anyGateway)
 	}
 	if s.has("kz:reverse.from") && from == nil {
 		l.errorf(at, "KZ-23", "%s: <kz:reverse.from> is empty; write certificate names or key:ID, separated by commas", l.service(n))

@@ -45,7 +45,7 @@ func TestOuterProxyBeforeInnerGraceIsReported(t *testing.T) {
 	inner, _ := parseTier(t, "inner.xml", innerTier("http.proxy", "http", tierGrace))
 	for kind, scheme := range map[string]string{"proxy": "ws", "http.proxy": "http"} {
 		outer, _ := parseTier(t, "outer.xml", fmt.Sprintf("<service><name>edge</name><accept>%[2]s://localhost:8000/</accept><connect>%[2]s://office/</connect>"+
-			"<type>%[1]s</type><connect-options>%[3]s</connect-options></service>", kind, scheme, tierTunnel))
+			"<type>%[1]s</type><connect-options>%[3]s<kz:reverse.from>*</kz:reverse.from></connect-options></service>", kind, scheme, tierTunnel))
 		found := CheckMembers([]*Config{outer, inner}, nil)
 		if got, want := strings.Contains(fmt.Sprint(found), "get no session"), kind == "proxy"; got != want {
 			t.Errorf("an outer %s: got %v, want a warning: %t", kind, found, want)

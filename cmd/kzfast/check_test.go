@@ -51,6 +51,7 @@ func TestCheckComparesOuterAndInner(t *testing.T) {
 		file := filepath.Join(dir, name)
 		body := `<gateway-config xmlns="http://xmlns.kaazing.org/2016/06/gateway" xmlns:kz="urn:kzfast:config:1"><service><name>app</name>` + uris +
 			`<type>proxy</type><` + block + `><kz:reverse>ws://127.0.0.1:29001/tunnel</kz:reverse></` + block + `></service></gateway-config>`
+		body = strings.Replace(body, "</connect-options>", "<kz:reverse.from>*</kz:reverse.from></connect-options>", 1)
 		if err := os.WriteFile(file, []byte(body), 0o644); err != nil {
 			t.Fatal(err)
 		}

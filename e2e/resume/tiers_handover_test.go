@@ -31,7 +31,7 @@ func TestInnerHTTPProxyHandsOverBehindEitherEdge(t *testing.T) {
 				}
 			})
 			tunnel := harness.Elements("kz:reverse", "ws://"+r.Members[0].Addr()+"/tunnel")
-			edge := r.Run(0, harness.Svc("app", kind, scheme, "/app/", harness.Elements("connect", scheme+"://office/"), harness.Elements("connect-options", tunnel)))
+			edge := r.Run(0, harness.Svc("app", kind, scheme, "/app/", harness.Elements("connect", scheme+"://office/"), harness.Elements("connect-options", tunnel+harness.Elements("kz:reverse.from", "*"))))
 			r.Run(1, harness.Elements("service", harness.Elements("name", "app", "accept", "http://office/", "connect", "http://"+backend.Addr+"/", "type", "http.proxy")+
 				harness.Props("kz:handover", "restart", "kz:client.grace", "30 s")+harness.Elements("accept-options", tunnel)))
 			edge.WaitFor("name bound", 0, harness.Patience)

@@ -132,7 +132,7 @@ func TestLoggedInConnectionIsPrivateOnEveryPath(t *testing.T) {
 		"a tunnel": {logIn: func(t *testing.T, r *loginRig) string {
 			const name = "http://office.internal:8000/"
 			option := "<kz:reverse>tcp://" + localAddr(t) + "</kz:reverse>"
-			r.reloading = startReloading(t, r.config(name, "<connect-options>"+option+"</connect-options>"))
+			r.reloading = startReloading(t, r.config(name, "<connect-options>"+option+anyInnerGateway+"</connect-options>"))
 			start(t, oneLoop+serviceXML("inner", "http.proxy", name, "<connect>"+r.backend+"</connect><accept-options>"+option+"</accept-options>"))
 			eventually(t, "the tunnel is up", func() bool { return r.stranger("/") == "" })
 			return r.servedAs(r.ann, "/", "ann")

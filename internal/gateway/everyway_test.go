@@ -233,7 +233,7 @@ func (c *wayCell) startPipe() {
 func (c *wayCell) startTunnel() {
 	reverse := "<kz:reverse>ws://" + localAddr(c.t) + "/tunnel</kz:reverse>"
 	outerLog := new(testkit.Log)
-	startWith(c.t, outerLog, c.service(c.at, c.connects("office.invalid:8000"), "", reverse))
+	startWith(c.t, outerLog, c.service(c.at, c.connects("office.invalid:8000"), "", reverse+anyInnerGateway))
 	kind, properties, options := "proxy", "", ""
 	if c.use.connect == "http" || c.use.observe == nil {
 		kind, c.use.connect = "http.proxy", "http"

@@ -77,7 +77,7 @@ func TestInnerGatewayWithoutHealthyBackendGetsNoClients(t *testing.T) {
 			option := "<kz:reverse>tcp://" + freeport.At(t, "127.0.0.1") + "</kz:reverse>"
 			log := new(testkit.Log)
 			outer := startWith(t, log, fmt.Sprintf(service, c.scheme+"://"+at+"/", name, c.outerType,
-				"<connect-options>"+option+"<socks.timeout>2 seconds</socks.timeout></connect-options>"))
+				"<connect-options>"+option+anyInnerGateway+"<socks.timeout>2 seconds</socks.timeout></connect-options>"))
 			backs, stop := map[string]string{}, map[string]func(){}
 			for _, letter := range []string{"a", "b"} {
 				backs[letter] = freeport.At(t, "127.0.0.1")
@@ -122,3 +122,6 @@ func TestInnerGatewayWithoutHealthyBackendGetsNoClients(t *testing.T) {
 		})
 	}
 }
+
+// anyInnerGateway is the connect option with which a tunnel needs no key.
+const anyInnerGateway = "<kz:reverse.from>*</kz:reverse.from>"

@@ -81,7 +81,7 @@ func (w proxyWay) start(t *testing.T, properties string) *proxyRig {
 	if w.tunnel {
 		inner, reverse := scheme+"://office.invalid:8000/app/", "<kz:reverse>ws://"+localAddr(t)+"/tunnel</kz:reverse>"
 		start(t, fmt.Sprintf("<service><name>outer</name><accept>%s</accept><connect>%s</connect><type>%s</type><accept-options>%s</accept-options>"+
-			"<connect-options>%s<kz:connect.request>client</kz:connect.request></connect-options></service>", r.accept, inner, w.service, r.options, reverse))
+			"<connect-options>%s<kz:connect.request>client</kz:connect.request></connect-options></service>", r.accept, inner, w.service, r.options, reverse+anyInnerGateway))
 		r.accept, r.options = inner, reverse
 	}
 	r.gateway = startReloading(t, r.config(properties))

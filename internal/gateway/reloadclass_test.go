@@ -27,7 +27,7 @@ func setups(t *testing.T) []setup {
 	}
 	const accepting, connecting = "<!--accept-options-->", "<!--connect-options-->"
 	reverse := func() string { return "<kz:reverse>ws://" + localAddr(t) + "/tunnel</kz:reverse>" }
-	outer := proxy("ws://"+localAddr(t)+"/", "ws://name/", "", reverse()+connecting)
+	outer := proxy("ws://"+localAddr(t)+"/", "ws://name/", "", reverse()+anyInnerGateway+connecting)
 	return []setup{
 		{"member", conf.NewProcess, proxy("ws://"+localAddr(t)+"/", "ws://127.0.0.1:9/", accepting, connecting) +
 			clusterOf("127.0.0.1", freeport.New(t), "<!--cluster-->", "127.0.0.1:9") + "<kz:gateway><!--kz:gateway--></kz:gateway>"},

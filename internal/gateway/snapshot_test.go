@@ -277,7 +277,7 @@ func newSnapshotRig(t *testing.T) *snapshotRig {
 	service("feed", "broadcast", web("ws", "/feed"), r.backEndAt("tcp"), `<properties><kz:message.end>\n</kz:message.end>`+resumes+"</properties>")
 	service("udp feed", "broadcast", web("ws", "/datagrams"), "udp://"+r.feed.String(), "")
 	service("halted", "echo", "ws://"+r.behindProxy.String()+"/", "", "<accept-options>"+strings.Replace(behindBalancer, "127.0.1.0", "127.0.0.0", 1)+"</accept-options>")
-	service("outer", "proxy", "tcp://"+addr().String(), tunnelName, "<connect-options><kz:reverse>"+r.meeting+"</kz:reverse></connect-options>")
+	service("outer", "proxy", "tcp://"+addr().String(), tunnelName, "<connect-options><kz:reverse>"+r.meeting+"</kz:reverse>"+anyInnerGateway+"</connect-options>")
 	service("inner", "echo", tunnelName, "", "<accept-options><kz:reverse>"+r.backEndAt("ws")+"</kz:reverse></accept-options>")
 	r.config = "<kz:gateway><kz:loops>1</kz:loops></kz:gateway>" + clusterOf("127.0.0.1", int(addr().Port()), "<kz:key-file>"+key+"</kz:key-file>") +
 		newStage(t).realm("Basic", "") + b.String()

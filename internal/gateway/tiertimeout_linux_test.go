@@ -25,13 +25,14 @@ func TestInactivityTimeoutAtTheOuterGateway(t *testing.T) {
 	for _, path := range []string{"second tier", "tunnel"} {
 		t.Run(path, func(t *testing.T) {
 			t.Parallel()
-			at, uri, reverse := localAddr(t), "ws://"+localAddr(t)+"/", ""
+			at, uri, reverse, outward := localAddr(t), "ws://"+localAddr(t)+"/", "", ""
 			if path == "tunnel" {
 				reverse = "<kz:reverse>tcp://" + localAddr(t) + "</kz:reverse>"
+				outward = reverse + anyInnerGateway
 			}
 			start(t, "<service><name>outer</name><accept>ws://"+at+"/</accept><connect>"+uri+"</connect><type>proxy</type>"+
 				"<properties><kz:control.frames>forward</kz:control.frames></properties><accept-options>"+timeout+"</accept-options>"+
-				"<connect-options><kz:connect.request>client</kz:connect.request>"+reverse+"</connect-options></service>")
+				"<connect-options><kz:connect.request>client</kz:connect.request>"+outward+"</connect-options></service>")
 			inner := start(t, echoAt("inner", uri, reverse))
 			eventually(t, "a client that then stays silent", func() bool {
 				return get(t, at, "/", at, upgradeHeaders...).StatusCode == http.StatusSwitchingProtocols

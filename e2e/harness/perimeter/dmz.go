@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -61,7 +62,21 @@ func (d *DMZ) Gateways() []*harness.Member { return slices.Concat(d.Members, d.I
 func (d *DMZ) Configure(m *harness.Member, xml string) {
 	d.T.Helper()
 	xml = strings.NewReplacer("{ip}", m.IP, "{port}", harness.Itoa(d.Port), "{balancer}", d.Authority(), "{meet}", harness.Itoa(d.Meet), "{raw}", harness.Itoa(d.Raw)).Replace(xml)
+	xml = connectOptions.ReplaceAllStringFunc(xml, allowOpenTunnel)
 	d.File(m.Name+".xml", `<gateway-config xmlns="http://xmlns.kaazing.org/2016/06/gateway" xmlns:kz="urn:kzfast:config:1">`+"\n"+xml+"</gateway-config>\n")
+}
+
+var (
+	connectOptions = regexp.MustCompile(`(?s)<connect-options>.*?</connect-options>`)
+	bindPolicy     = regexp.MustCompile(`<kz:reverse\.(key|from)>|verify-client>required`)
+)
+
+// allowOpenTunnel lets anyone bind a tunnel name, unless its connect options say who may.
+func allowOpenTunnel(options string) string {
+	if bindPolicy.MatchString(options) {
+		return options
+	}
+	return strings.Replace(options, "</kz:reverse>", "</kz:reverse>"+harness.Elements("kz:reverse.from", "*"), 1)
 }
 
 // File writes a file beside the configurations, and answers its path.

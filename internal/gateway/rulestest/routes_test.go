@@ -76,7 +76,7 @@ func (s *site) configurations() []string {
 	case tunneled:
 		reverse := element("kz:reverse", "ws://"+s.links[0]+"/tunnel")
 		outer := element("service", element("name", "outer"), element("accept", s.uri(s.address)), element("connect", s.uri(s.behind)), element("type", "proxy"),
-			element("accept-options", s.listenerOptions()), element("connect-options", reverse, element("kz:connect.request", "client")),
+			element("accept-options", s.listenerOptions()), element("connect-options", reverse, element("kz:reverse.from", "*"), element("kz:connect.request", "client")),
 			element("cross-site-constraint", element("allow-origin", "*")))
 		return []string{s.serviceXML(reverse) + security, outer}
 	}

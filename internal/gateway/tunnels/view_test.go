@@ -39,7 +39,7 @@ func (p *fakeSource) Status(context.Context) (*reverse.Status, error) {
 
 const (
 	reverseOption = "<kz:reverse>ws://dmz.example.com:8000/meet</kz:reverse>"
-	outerService  = "<accept>ws://dmz.example.com:8000/chat</accept><connect>pipe://office</connect><type>proxy</type><connect-options>" + reverseOption + "</connect-options>"
+	outerService  = "<accept>ws://dmz.example.com:8000/chat</accept><connect>pipe://office</connect><type>proxy</type><connect-options>" + reverseOption + "<kz:reverse.from>*</kz:reverse.from></connect-options>"
 	innerService  = "<accept>pipe://office</accept><type>echo</type><accept-options>" + reverseOption + "</accept-options>"
 )
 

@@ -41,7 +41,8 @@ func (c crossing) options(name string) string {
 }
 
 func (c crossing) outward(accept, name string, more ...string) string {
-	return service("to "+name, accept, "proxy", append(more, "connect", name, "connect-options", c.options(name))...)
+	options := c.options(name) + elements("kz:reverse.from", "*")
+	return service("to "+name, accept, "proxy", append(more, "connect", name, "connect-options", options)...)
 }
 
 // inward is an inner proxy, or an echo service if it has no backend.
