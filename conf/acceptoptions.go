@@ -93,7 +93,7 @@ var acceptBlock = blockOf("accept-options",
 	row("ssl.bind", BindValue, "", "Listen address for TLS accepts").unset("`tcp.bind`").or("tls.bind"),
 	row("tcp.bind", BindValue, "", "Listen address for all TCP-based accepts").unset("host and port of the accept"),
 	row("ws.maximum.message.size", Size, "128k", "Maximum size of a client's message, all fragments together. Larger messages close the connection with 1009. The resumable WebSockets of an `http.proxy` have the default of `kz:handover`").
-		except("32M", "for an `http.proxy` with `kz:handover`").since(Defaults14, "32M", largeMessagesFit).zeroIsDefault().on(messageLimited, notBalancers),
+		except("32M", "for an `http.proxy` with `kz:handover`").when("32M", largeMessagesFit).inKaazingFiles("128k").zeroIsDefault().on(messageLimited, notBalancers),
 	row("ws.inactivity.timeout", Interval, "0", "Idle timeout. A ping is sent after half of it. 0 disables it").needs(NewProcessForTunnels).on(inactivityWatched),
 	row("http.keepalive.timeout", Interval, "30 s", "Idle timeout between requests, in whole seconds. Follows `ws.inactivity.timeout` if only that is set. On a shared port the longest value applies").zeroIsDefault().on(httpAccepts),
 	row("http.server.header", Switch, "enabled", "Send the `Server` header").on(httpAccepts),
@@ -116,7 +116,7 @@ var acceptBlock = blockOf("accept-options",
 	row("kz:http.uri.max", Size, "8k", "Maximum length of a request's path and query; longer ones get 414. They also count against `kz:http.header.max`. On a shared port the largest value applies").zeroIsDefault().on(httpAccepts),
 	row("kz:request.body.max", Size, "0", "Maximum size of a request body, such as `10M` or `2G`; larger requests get 413. 0, `off` or `unlimited` is no limit").reading(streamedSizeLimit).on(siteAccepts, notBalancers),
 	oneOf("kz:compression", "off", "Compress responses with zstd or gzip, and serve precompressed files", means("on", true), means("off", false)).on(httpProxies.or(ofType("directory"))).
-		since(Defaults14, "on", condition{"for a `directory`", func(_ *node, s *Service) bool { return s.Type == "directory" }}),
+		when("on", condition{"for a `directory`", func(_ *node, s *Service) bool { return s.Type == "directory" }}),
 	oneOf("kz:http.obs-fold", "refuse", "Folded header lines. They are accepted on a port if any of its services accepts them", means("accept", true), means("refuse", false)).on(httpAccepts),
 	oneOf("kz:ws.utf8", "on", "Validate text messages as UTF-8", means("on", true), means("off", false)).on(webSocketMessages, notBalancers),
 	webSocketCompressionRow,
@@ -175,10 +175,7 @@ func (l *loader) acceptOptions(n *node, s settings, o *AcceptOptions) {
 func (l *loader) checkMessageSize(n *node, service *Service) {
 	const tag = "ws.maximum.message.size"
 	if s := l.acceptSettings(n); s.has(tag) && !s.overrides(tag) {
-		def, isNew := s.block.row(tag).newDefaultFor(l.version, n, service)
-		if !isNew {
-			def = s.block.row(tag).Default
-		}
+		def := s.block.row(tag).defaultFor(l.kind, n, service)
 		l.warnf(s.pos(tag), "KZ-5", "%s: <%s> 0 does not lift the limit, the default of %s stays; write the size of the largest message, such as 1M", l.service(n), tag, def)
 	}
 }

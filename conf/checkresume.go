@@ -4,8 +4,6 @@ import (
 	"fmt"
 	"slices"
 	"time"
-
-	"github.com/kzfast/kzfast/internal/session/mode"
 )
 
 // slowestReturn is how long clients take by default to try again: EventSource waits 3 s in Chromium and 5 s in Firefox.
@@ -38,10 +36,6 @@ func (l *loader) checkResumption(n *node, s *Service) {
 	}
 	if s.HTTPProxy == nil {
 		return
-	}
-	if s.HTTPProxy.EventIDs == mode.IDsForAll && !p.has(eventIDsRow.Name) {
-		l.notef(at, "%s: <kz:client.grace> adds IDs to every event stream, which Gemini's SDKs and other simple readers cannot parse; "+
-			"set <kz:client.event.ids> to accept, or use --defaults 1.4", l.service(n))
 	}
 	for _, c := range s.CrossSite {
 		if !slices.Contains(c.Methods, "GET") && !slices.Contains(c.Methods, "*") {

@@ -47,15 +47,13 @@ type Config struct {
 	secretFiles     []SecretFile // those that were read
 	bodyFiles       []BodyFile
 
-	defaults       DefaultsVersion
-	rootPos        Pos // of the document element
-	defaultChanges []appliedDefault
-	balanced       map[URI][]*Service
-	hash           string
-	notes          []string
-	hints          Diagnostics
-	otherBlocks    []writtenBlock
-	variables      map[string]string
+	kind        Kind
+	balanced    map[URI][]*Service
+	hash        string
+	notes       []string
+	hints       Diagnostics
+	otherBlocks []writtenBlock
+	variables   map[string]string
 }
 
 // Files are the texts that the configuration was read from.

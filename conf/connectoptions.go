@@ -11,9 +11,8 @@ type ConnectOptions struct {
 	Transports           Transports     // see Service.Carrier
 	Keepalive            bool           `conf:"http.keepalive"`
 	KeepaliveTimeout     time.Duration  `conf:"http.keepalive.timeout"`
-	KeepaliveConnections int            `conf:"http.keepalive.connections"`
-	KeepaliveLimitSet    bool           `conf:"http.keepalive.connections,derived"` // that number is not the default
-	InactivityTimeout    time.Duration  `conf:"ws.inactivity.timeout"`              // 0 off
+	KeepaliveConnections int            `conf:"http.keepalive.connections"` // 0: no limit
+	InactivityTimeout    time.Duration  `conf:"ws.inactivity.timeout"`      // 0 off
 	MaximumRedirects     int            `conf:"http.maximum.redirects"`
 	AuthAttempts         int            `conf:"http.max.authentication.attempts"`
 	UDPInterface         string         `conf:"udp.interface"`
@@ -66,7 +65,7 @@ func connectSide(s *Service) (Transports, []URI) { return s.ConnectOptions.Trans
 var connectBlock = blockOf("connect-options",
 	row("http.keepalive", Switch, "enabled", "Reuse backend connections").on(httpProxies),
 	row("http.keepalive.timeout", Interval, "4 s", "Idle timeout of a backend connection. Keep it below the backend's own, often 5 s, or requests can hit a closing connection. Follows `ws.inactivity.timeout` if only that is set").zeroIsDefault().on(httpProxies),
-	row("http.keepalive.connections", Integer, "200", "Maximum [idle backend connections](backend-connections.md#idle-connections) of the service. The default counts for each backend address, and `kz:idle.connections` lifts it").on(httpProxies),
+	row("http.keepalive.connections", Integer, "", "Maximum [idle backend connections](backend-connections.md#idle-connections) of the service").unset("as many as recent requests needed").on(httpProxies),
 	row("ws.inactivity.timeout", Interval, "0", "Idle timeout of a backend WebSocket. 0 disables it").needs(NewProcessForTunnels).on(webSocketBackends.or(httpProxies, outerGateways)),
 	row("ws.version", Text, "rfc6455", "WebSocket version for the backend. `draft-75` is refused, and any other value means RFC 6455").on(webSocketBackends),
 	row("ssl.ciphers", CSV, "", "Cipher suites for TLS backends").unset("Go's defaults").breaking("O-4", "").each(cipherFault).or("tls.ciphers").on(tlsBackends),
@@ -77,9 +76,9 @@ var connectBlock = blockOf("connect-options",
 	row("udp.interface", Name, "", "Interface for a UDP backend").on(udpFeeds),
 ).with(transportRows(connectSide)...).with(outerRows...).with(
 	oneOf("kz:connect.request", "own", "Handshake that `proxy` sends to a WebSocket backend. `own`: only the connect URI. `client`: the client's path, query, headers and cookies; the backend's response is passed back", means("own", false), means("client", true)).on(webSocketProxies).
-		since(Defaults14, "client", directWebSockets),
+		when("client", directWebSockets).inKaazingFiles("own"),
 	oneOf("kz:connect.host", "back-end", "`Host` header for the backend: the backend's own, or the public host that the client requested", means("back-end", false), means("public", true)).on(forwardingProxies).
-		since(Defaults14, "public", plainBackends),
+		when("public", plainBackends).inKaazingFiles("back-end"),
 	row(sourceOption, Networks, "", "Source addresses for backend connections and health checks, such as `10.0.0.5,10.0.0.6`. A network stands for this host's addresses within it. Each adds about 28,000 connections to one backend address").unset("the system's choice").on(dialedBackends),
 	fingerprintRow,
 	row("kz:connect.via", Switch, "enabled", "Add a `Via` header, which enables loop detection. Some servers, including nginx, do not compress responses to requests with `Via`").on(httpProxies),
@@ -96,8 +95,7 @@ func (l *loader) connectOptions(n *node, s settings, o *ConnectOptions) {
 		o.ProxyProtocol = false
 	}
 	o.KeepaliveTimeout = l.keepalive(n, s, o.KeepaliveTimeout, o.InactivityTimeout)
-	o.KeepaliveLimitSet = s.has("http.keepalive.connections")
-	if o.KeepaliveConnections == 0 {
+	if s.has("http.keepalive.connections") && o.KeepaliveConnections == 0 {
 		l.errorf(s.pos("http.keepalive.connections"), "O-6", "%s: <http.keepalive.connections> 0 keeps no connection; use a number above 0, or http.keepalive disabled", l.service(n))
 	}
 	if v := s.text("ws.version"); v == "draft-75" {

@@ -1,8 +1,8 @@
 package conf
 
 import (
+	"cmp"
 	"reflect"
-	"strings"
 )
 
 // An exception is a second default of a row, for one situation. A field gets it by the tag conf:"NAME,except".
@@ -22,14 +22,17 @@ func (e Entry) unset(applies string) Entry { e.Unset = applies; return e }
 
 // shownDefault is the default in the words of the reference.
 func (e *Entry) shownDefault() string {
-	text := e.shownOriginalDefault()
-	for _, d := range e.newDefaults {
-		text += "; " + d.value + " with defaults " + d.since.String()
+	text := e.shownPlainDefault()
+	if c := e.conditional; c.value != "" {
+		text = c.value + " " + c.text + "; otherwise " + text
 	}
-	return strings.TrimPrefix(text, "; ")
+	if e.original != nil {
+		text += "; " + cmp.Or(*e.original, "unset") + " in a KAAZING file"
+	}
+	return text
 }
 
-func (e *Entry) shownOriginalDefault() string {
+func (e *Entry) shownPlainDefault() string {
 	switch {
 	case e.Unset != "":
 		return e.Unset

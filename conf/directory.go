@@ -16,26 +16,18 @@ import (
 
 // DirectoryProperties of type directory.
 type DirectoryProperties struct {
-	Directory       string     // absolute path
-	WelcomeFile     string     `conf:"welcome-file"` // "" none
-	ErrorPages      string     // absolute path of <status>.html files
-	Indexes         bool       `conf:"options"`
-	Locations       []Location // document order; the implicit one of old namespaces last
-	Range           bool       `conf:"kz:range"`
-	RevalidateHTML  bool       `conf:"kz:revalidate"`
-	ExactValidators bool       `conf:"kz:validators"`
-	FollowLinks     bool       `conf:"kz:symbolic-links"`
-	ServeDotfiles   bool       `conf:"kz:dotfiles"`
-	Fallback        string     `conf:"kz:fallback"` // slash-separated, relative to Directory; "" none
-	BesideFile      bool       `conf:"kz:dot.paths"`
-	Response        HeaderChanges
-
-	dotfilesWritten bool
-}
-
-// ServesDotfilesByDefault reports whether dotfiles are served although kz:dotfiles does not ask for it.
-func (d *DirectoryProperties) ServesDotfilesByDefault() bool {
-	return d.ServeDotfiles && !d.dotfilesWritten
+	Directory      string     // absolute path
+	WelcomeFile    string     `conf:"welcome-file"` // "" none
+	ErrorPages     string     // absolute path of <status>.html files
+	Indexes        bool       `conf:"options"`
+	Locations      []Location // document order; the implicit one of old namespaces last
+	Range          bool       `conf:"kz:range"`
+	RevalidateHTML bool       `conf:"kz:revalidate"`
+	FollowLinks    bool       `conf:"kz:symbolic-links"`
+	ServeDotfiles  bool       `conf:"kz:dotfiles"`
+	Fallback       string     `conf:"kz:fallback"` // slash-separated, relative to Directory; "" none
+	BesideFile     bool       `conf:"kz:dot.paths"`
+	Response       HeaderChanges
 }
 
 var directoryType = &serviceType{
@@ -43,20 +35,19 @@ var directoryType = &serviceType{
 	accepts: httpSchemes,
 	properties: blockOf("directory properties",
 		row("directory", Text, "", "Directory to serve, relative to the web root (empty for the root itself), or an absolute `file:` URI. Popular files of up to 1 MiB are cached, within 64 MiB or a sixteenth of the memory limit. Changes on disk show immediately").times(1, 1).breaking("S-10", ""),
-		row("welcome-file", Name, "", "Index file of a directory, or `none`").breaking("S-10", "").reading(nameOrNone).unset("none").since(Defaults14, "index.html", always),
+		row("welcome-file", Name, "index.html", "Index file of a directory, or `none`").breaking("S-10", "").reading(nameOrNone).inKaazingFiles(none),
 		row("error-pages-directory", Name, "", "Directory with `STATUS.html` error pages, relative to the parent of the web root"),
-		oneOf("kz:dot.paths", "web-root", "`configuration` makes a path such as `./dist` or `../dist` in `directory` and `error-pages-directory` relative to the configuration's directory. A bare `.` remains the web root",
-			means("web-root", false), means("configuration", true)).since(Defaults14, "configuration", withDotPaths),
+		oneOf("kz:dot.paths", "configuration", "`configuration` makes a path such as `./dist` or `../dist` in `directory` and `error-pages-directory` relative to the configuration's directory. A bare `.` remains the web root",
+			means("web-root", false), means("configuration", true)).inKaazingFiles("web-root"),
 		oneOf("options", "", "`indexes` lists directories that have no index file", means("indexes", true)),
 		holder("location", locationBlock, "`Cache-Control` by path pattern. The most specific pattern wins").times(0, Many),
-		oneOf("kz:range", "off", "Support `Range` requests", means("on", true), means("off", false)).since(Defaults14, "on", always),
-		oneOf("kz:revalidate", "none", "`html` sends `Cache-Control: no-cache` with HTML files that no `location` matches, so that browsers notice a deploy",
-			means("none", false), means("html", true)).since(Defaults14, "html", always),
-		oneOf("kz:validators", "lenient", "With `exact`, `If-Modified-Since` must equal the file's date, so that clients notice a rollback, and downloads resume by a [strong `ETag`](static-files.md#validators)",
-			means("lenient", false), means("exact", true)).since(Defaults15, "exact", always),
+		oneOf("kz:range", "on", "Support `Range` requests", means("on", true), means("off", false)),
+		oneOf("kz:revalidate", "html", "`html` sends `Cache-Control: no-cache` with HTML files that no `location` matches, so that browsers notice a deploy",
+			means("none", false), means("html", true)),
 		oneOf("kz:symbolic-links", "restricted", "Symbolic links that lead out of the directory: 404 (`restricted`), or followed", means("restricted", false), means("follow", true)),
-		oneOf("kz:dotfiles", "serve", "Files whose name starts with a dot. `.well-known` at the top is always served", means("serve", true), means("hide", false)).since(Defaults14, "hide", always),
+		oneOf("kz:dotfiles", "hide", "Files whose name starts with a dot. `.well-known` at the top is always served", means("serve", true), means("hide", false)),
 		row("kz:fallback", Name, "", "File for paths that do not exist, such as `index.html`, with status 200 and by default `Cache-Control: no-cache`. Dotfiles, `/.well-known/` and assets still get 404. An asset is what a browser loads into a page (`Sec-Fetch-Dest`), or else a name with a known extension other than HTML's, unless `Accept` begins with `text/html`").unset("none"),
+		row("kz:validators", Name, "", "Comparison of dates in conditional requests").as(Ignored, "If-Modified-Since must always equal the date of the file"),
 	).with(responseRows...).fills(DirectoryProperties{}),
 	check: (*loader).checkDirectory,
 }
@@ -95,7 +86,6 @@ func (l *loader) checkDirectory(n *node, s *Service, p settings) {
 			l.cfg.rootedDirs = append(l.cfg.rootedDirs, writtenPath{s, written, p.pos("directory")})
 		}
 	}
-	d.dotfilesWritten = p.has("kz:dotfiles")
 	l.checkFallback(n, s, p)
 	d.Response = l.headerChanges(n, responseSet, responseRemove, nil)
 	if p.has("error-pages-directory") {

@@ -16,12 +16,6 @@ func isDotPath(text string) bool {
 	return (strings.HasPrefix(text, "./") || strings.HasPrefix(text, "../")) && last != "." && last != ".."
 }
 
-var withDotPaths = condition{"if the service has such a path", func(n *node, _ *Service) bool {
-	files, _ := n.one("properties").value("directory")
-	errorPages, _ := n.one("properties").value("error-pages-directory")
-	return isDotPath(files) || isDotPath(errorPages)
-}}
-
 // missingDirectory says where a <directory> that does not exist was looked for, and what its author may have meant.
 // It returns "" if nothing suggests a mistake: the files may only be on another host.
 func (c *Config) missingDirectory(d writtenPath) string {
@@ -35,5 +29,9 @@ func (c *Config) missingDirectory(d writtenPath) string {
 	case resolved == meant:
 		return fmt.Sprintf("means %s, which does not exist; create it, or correct the path", resolved)
 	}
-	return fmt.Sprintf(`%s; for %s write ./%s, with kz:defaults="1.4" or <kz:dot.paths>configuration</kz:dot.paths>`, inWebRoot, meant, path.Clean(d.written))
+	remedy := fmt.Sprintf("%s; for %s write ./%s", inWebRoot, meant, path.Clean(d.written))
+	if !d.service.Directory.BesideFile {
+		remedy += ", with <kz:dot.paths>configuration</kz:dot.paths>"
+	}
+	return remedy
 }

@@ -13,24 +13,24 @@ func TestDotPathsAndWhereCheckLooks(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, tt := range []struct {
-		version                DefaultsVersion
+		version                Kind
 		written, want, warning string
 	}{
-		{Defaults13, "./dist", "web/dist", "/web/dist does not exist; for /app/dist write ./dist"},
-		{Defaults14, "dist", "web/dist", "/web/dist does not exist; for /app/dist write ./dist"},
-		{Defaults14, "./dist/", "app/dist", ""},
-		{Defaults14, "../build", "build", "means /build, which does not exist"},
-		{Defaults14, "elsewhere", "web/elsewhere", ""},
-		{Defaults14, "./", "web", ""},
-		{Defaults14, "./dist/..", "web", ""},
+		{KaazingFile, "./dist", "web/dist", "/web/dist does not exist; for /app/dist write ./dist"},
+		{KzfastFile, "dist", "web/dist", "/web/dist does not exist; for /app/dist write ./dist"},
+		{KzfastFile, "./dist/", "app/dist", ""},
+		{KzfastFile, "../build", "build", "means /build, which does not exist"},
+		{KzfastFile, "elsewhere", "web/elsewhere", ""},
+		{KzfastFile, "./", "web", ""},
+		{KzfastFile, "./dist/..", "web", ""},
 	} {
 		text := document(directoryWith(element("directory", tt.written) + element("error-pages-directory", "./errors")))
-		c, faults := Parse(filepath.Join(root, "app", "a.xml"), []byte(text), Options{Defaults: tt.version})
+		c, faults := Parse(filepath.Join(root, "app", "a.xml"), []byte(text), Options{Kind: tt.version})
 		if c == nil {
 			t.Fatal(faults)
 		}
 		d := c.Services[0].Directory
-		if d.Directory != filepath.Join(root, tt.want) || (d.ErrorPages == filepath.Join(root, "app", "errors")) != (tt.version == Defaults14) {
+		if d.Directory != filepath.Join(root, tt.want) || (d.ErrorPages == filepath.Join(root, "app", "errors")) != (tt.version == KzfastFile) {
 			t.Errorf("%+v: got %s and %s", tt, d.Directory, d.ErrorPages)
 		}
 		if got := strings.ReplaceAll(c.CheckDirectories().String(), root, ""); !strings.Contains(got, tt.warning) || tt.warning == "" && got != "" {

@@ -9,21 +9,20 @@ import (
 func TestLingerVariableAndThreshold(t *testing.T) {
 	t.Parallel()
 	for _, tt := range []struct {
-		version          DefaultsVersion
+		version          Kind
 		variable, option string
 		linger, polled   time.Duration
 		threshold        int
 	}{
-		{Defaults14, "", "", time.Second, polledLinger, 0},
-		{Defaults15, "", "", time.Second, polledLinger, 3},
-		{Defaults15, "0", "", time.Second, polledLinger, 3},
-		{Defaults15, "", "kz:drain.failure.threshold=0", time.Second, polledLinger, 0},
-		{Defaults13, "16s", "", 16 * time.Second, 0, 0},
-		{Defaults15, "16s", "", 16 * time.Second, 0, 0},
-		{Defaults15, "16s", "kz:drain.linger=2s", 2 * time.Second, 0, 0},
+		{KzfastFile, "", "", time.Second, polledLinger, 3},
+		{KzfastFile, "0", "", time.Second, polledLinger, 3},
+		{KzfastFile, "", "kz:drain.failure.threshold=0", time.Second, polledLinger, 0},
+		{KaazingFile, "16s", "", 16 * time.Second, 0, 0},
+		{KzfastFile, "16s", "", 16 * time.Second, 0, 0},
+		{KzfastFile, "16s", "kz:drain.linger=2s", 2 * time.Second, 0, 0},
 	} {
 		text := document(blockWith("kz:gateway", strings.Fields(tt.option)...))
-		c, ds := Parse("m.xml", []byte(text), Options{Defaults: tt.version, DrainLinger: tt.variable})
+		c, ds := Parse("m.xml", []byte(text), Options{Kind: tt.version, DrainLinger: tt.variable})
 		if c == nil {
 			t.Fatalf("%+v: %s", tt, ds)
 		}

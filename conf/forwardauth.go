@@ -117,7 +117,7 @@ func (f *ForwardAuth) AsService() *Service {
 	settingsOf(connectBlock).fill(&s.ConnectOptions)
 	p := s.HTTPProxy
 	settingsOf(httpProxyType.properties).fill(p)
-	p.RewriteLocation, p.ConnectTimeout, p.ResponseTimeout, p.Upstream.ResendOnce = false, f.Timeout, f.Timeout, true
+	p.RewriteLocation, p.ConnectTimeout, p.ResponseTimeout = false, f.Timeout, f.Timeout
 	p.hasConnectTimeout = f.hasTimeout
 	return s
 }

@@ -29,11 +29,11 @@ var (
 	}
 )
 
-var forwardedHeaderRow = oneOf("kz:forwarded.header", "send",
+var forwardedHeaderRow = oneOf("kz:forwarded.header", "remove",
 	"Whether the backend gets [`Forwarded`](proxied-requests.md#the-forwarded-header) beside `X-Forwarded-*`. `remove` also drops one that the request has",
 	means("send", false), means("remove", true)).
 	on(scope{name: "services with `use-forwarded` `inject`", includes: func(s *Service) bool { return s.HTTPProxy != nil && s.HTTPProxy.InjectsForwarded() }}).
-	since(Defaults15, "remove", always)
+	inKaazingFiles("send")
 
 func (s *Service) isFirstHop() bool {
 	return !slices.ContainsFunc(s.Accepts, func(a *Accept) bool { return a.Bind.Pipe != "" })
@@ -43,9 +43,9 @@ func (s *Service) isOnlyHop() bool {
 	return s.isFirstHop() && !slices.ContainsFunc(s.Connects, func(u URI) bool { return s.Carrier(u).URI.Scheme == "pipe" })
 }
 
-// sendsHeaderSince makes a header name the default of a row, for the services that send forwarding headers.
-func (e Entry) sendsHeaderSince(v DefaultsVersion, header string) Entry {
-	return e.reading(nameOrNone).since(v, header, condition{
+// sendsHeader makes a header name the default of a row, for the services that send forwarding headers.
+func (e Entry) sendsHeader(header string) Entry {
+	return e.reading(nameOrNone).when(header, condition{
 		"with `use-forwarded` `inject` or `kz:connect.request` `client`, " + firstHop.text + ", or another option names that header",
 		func(n *node, s *Service) bool {
 			forwards := s.HTTPProxy != nil && s.HTTPProxy.InjectsForwarded() || s.Proxy != nil && s.ConnectOptions.ClientRequest && webSocketProxies.includes(s)

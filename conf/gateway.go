@@ -22,7 +22,6 @@ type Gateway struct {
 	CloseTimeout       time.Duration `conf:"kz:ws.close.timeout"`
 	SendTimeout        time.Duration `conf:"kz:send.timeout"`
 	SilenceTimeout     time.Duration `conf:"kz:silence.timeout"` // 0 leaves it to the kernel
-	IdleOnDemand       bool          `conf:"kz:idle.connections"`
 	BackendRedials     int           `conf:"kz:backend.redials"`
 	BackendMaxAge      time.Duration `conf:"kz:backend.max.age"` // 0 is unlimited
 	ProxyHeartbeat     bool          `conf:"kz:proxy.heartbeat"`
@@ -48,20 +47,19 @@ type Gateway struct {
 
 var gatewayBlock = blockOf("kz:gateway",
 	row("kz:drain.linger", Interval, "1 s", "Delay between failing `/ready` and refusing new sessions, so that load balancers can react. The default is [longer if `/ready` is polled](draining.md#the-linger)").except("0", "without other members").zeroIsDefault(),
-	row("kz:drain.failure.threshold", Integer, "0", "Failed readiness checks after which a load balancer removes the member. Unless `kz:drain.linger` is set, the [linger](draining.md#the-linger) covers that many checks at the observed interval. With 0, the linger follows the checks only for `kzfast drain` in the mode `finish`, and then covers three of them").within(0, 100).since(Defaults15, "3", always),
+	row("kz:drain.failure.threshold", Integer, "3", "Failed readiness checks after which a load balancer removes the member. Unless `kz:drain.linger` is set, the [linger](draining.md#the-linger) covers that many checks at the observed interval. With 0, the linger follows the checks only for `kzfast drain` in the mode `finish`, and then covers three of them").within(0, 100),
 	row("kz:drain.timeout", Interval, "30 s", "Grace period of a shutdown. WebSockets are closed gradually during its first half, and requests still open at its end are aborted"),
-	oneOf("kz:drain.mode", "gradual", "How `kzfast drain` ends sessions: `gradual` starts at once, and `finish` lets them run until shortly before the deadline. A shutdown is always gradual", means("gradual", false), means("finish", true)).since(Defaults14, "finish", always),
+	oneOf("kz:drain.mode", "finish", "How `kzfast drain` ends sessions: `gradual` starts at once, and `finish` lets them run until shortly before the deadline. A shutdown is always gradual", means("gradual", false), means("finish", true)),
 	oneOf("kz:drain.ports", "close", "Whether a shutdown closes [the ports of TCP and WebSockets](draining.md#in-a-shutdown) before the others", means("close", false), means("keep", true)),
 	row("kz:drain.close.code", Integer, "1001", "Close code for WebSockets that a drain closes").within(1000, 4999),
 	row("kz:loops", Integer, "0", "Number of event loops").unset("one per CPU").within(0, 256).needs(NewProcess),
 	row("kz:handshake.timeout", Interval, "5 s", "Timeout for the request headers, from their first byte. If set, it also replaces `http.keepalive.timeout` for the first byte of a connection").zeroIsDefault(),
 	// Longer than nginx's 60 s: a Linux peer opens its window only after reading up to 150 kB, which takes 75 s at 2 kB/s.
 	row("kz:send.timeout", Interval, "90 s", "Reset a connection whose client or backend reads nothing for this long while data is waiting").zeroIsDefault().needs(NewProcess),
-	row("kz:silence.timeout", Interval, "0", "Close a backend connection on which the backend's host acknowledges nothing for this long, and for 3 s at least. A slow or frozen process is not [silent](backend-connections.md#silent-backends). 0 leaves it to the kernel. Linux only").since(Defaults14, "8 s", always),
-	oneOf("kz:idle.connections", "limited", "[Idle backend connections](backend-connections.md#idle-connections) of a service without `http.keepalive.connections`: `limited` to that option's default for each address, or `on-demand`", means("limited", false), means("on-demand", true)).since(Defaults14, "on-demand", always),
+	row("kz:silence.timeout", Interval, "8 s", "Close a backend connection on which the backend's host acknowledges nothing for this long, and for 3 s at least. A slow or frozen process is not [silent](backend-connections.md#silent-backends). 0 leaves it to the kernel. Linux only"),
 	row("kz:backend.redials", Integer, "0", "How often a refused connection is dialed again at once before its address counts as down. For [backends behind a virtual IP](backend-connections.md#backends-behind-a-virtual-ip)").within(0, 100),
 	row("kz:backend.max.age", Interval, "0", "Age after which a pooled connection to a backend or an authentication server [gets no further request](backend-connections.md#backends-behind-a-virtual-ip). 0 is unlimited"),
-	row("kz:proxy.heartbeat", Switch, "disabled", "Give kzfast.js a heartbeat [through `http.proxy`](protocol.md#through-httpproxy). It then notices a silent member").since(Defaults14, "enabled", always),
+	row("kz:proxy.heartbeat", Switch, "enabled", "Give kzfast.js a heartbeat [through `http.proxy`](protocol.md#through-httpproxy). It then notices a silent member"),
 	row("kz:ws.close.timeout", Interval, "5 s", "[Timeout for a peer's close frame](limits.md#the-closing-handshake), once it has received the gateway's").zeroIsDefault(),
 	row("kz:wse.idle.timeout", Interval, "60 s", "Timeout for an emulated WebSocket without requests").zeroIsDefault(),
 	row("kz:udp.idle.timeout", Interval, "60 s", "Idle timeout of a UDP client, unless `ws.inactivity.timeout` is set").zeroIsDefault(),
@@ -72,15 +70,16 @@ var gatewayBlock = blockOf("kz:gateway",
 	row("kz:kernel.buffer", Size, "1M", "Size of the kernel's receive buffer for each connection. A client can send half of it per round trip. Unsent data in the kernel is limited to an eighth of this size, or to the whole size in a download. 0 leaves the buffers to the kernel, as is always the case for tunnels and their ports").needs(NewProcess),
 	requestBufferTotalRow,
 	row("kz:reload.on-change", Switch, "disabled", "Reload when the configuration, its includes, user files or key files change on disk. Cluster members stagger their reloads over up to 5 s"),
-	oneOf("kz:host.fallback", "on", "A path that no accept of the request's host serves [falls back](hosts.md#paths-that-a-host-does-not-serve) to wildcard hosts and `0.0.0.0`. With `off` it gets 404", means("on", false), means("off", true)).since(Defaults15, "off", always),
+	oneOf("kz:host.fallback", "off", "A path that no accept of the request's host serves gets 404. With `on` it [falls back](hosts.md#paths-that-a-host-does-not-serve) to wildcard hosts and `0.0.0.0`", means("on", false), means("off", true)),
 	row("kz:server.header", Name, "", "Value of the `Server` header").unset("`kzfast`; `Kaazing Gateway` if the root element declares a KAAZING namespace but not `kz`"),
 	row("kz:bridge.directory", Path, "", "Bridge pages for KAAZING Gateway's JavaScript client: `/?.kr=NAME` serves `NAME.html`"),
-	oneOf("kz:log.timestamps", "", "Begin each line of the text log with the time, unless the output goes to journald", means("enabled", ForceOn), means("disabled", ForceOff)).unset("enabled with `kzfast run`, disabled with `kzfast -config`").since(Defaults14, "enabled", always),
+	oneOf("kz:log.timestamps", "enabled", "Begin each line of the text log with the time, unless the output goes to journald. If it is unset, `kzfast run` does so, and `kzfast -config` does not", means("enabled", ForceOn), means("disabled", ForceOff)).inKaazingFiles(""),
 	row("kz:access.log", Path, "off", "Access log file, `stdout` or `off`. One line per HTTP request and per closed session. Rotated at 100 MB, keeping 10 files, and reopened on SIGUSR1").perHost(),
 	oneOf("kz:access.log.format", "text", "Format of the access log", means("text", false), means("json", true)),
 	requestIDRow,
 ).with(operatorRows...).with(
 	oneOf("kz:balance.port-mapping", "refused", "Whether accept and balance URIs may differ in port, path and scheme", means("refused", false), means("allowed", true)),
+	row("kz:idle.connections", Name, "", "Limit of idle backend connections").as(Ignored, "idle backend connections follow the demand, unless http.keepalive.connections limits them"),
 ).fills(Gateway{})
 
 // polledLinger covers HAProxy's default of three failed checks, 2 s apart.
@@ -90,7 +89,7 @@ func (l *loader) resolveGateway() {
 	s := settingsOf(gatewayBlock, l.java[gatewayBlock], l.gatewayFromEnvironment(), l.root.one("kz:gateway"))
 	g := &l.cfg.Gateway
 	s.fill(g)
-	l.applyNewDefaults(l.root, nil, s, g)
+	l.applyDefaults(l.root, nil, s, g)
 	if s.overrides("kz:handshake.timeout") {
 		g.FirstByteTimeout = g.HandshakeTimeout
 	}

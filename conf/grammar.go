@@ -129,7 +129,7 @@ func (l *loader) unknown(parent, c *node, b *block) {
 	rule := cmp.Or(b.rule, "E-1")
 	switch known, meant := l.names(b.rows, c.kz()), l.misspelled(b, c.tag()); {
 	case c.kz() && resemblesDefaults(c.name):
-		l.errorf(c.pos, rule, "%selement <%s> is not known; %s", l.inService(parent), c.tag(), defaultsRemedy)
+		l.errorf(c.pos, rule, "%selement <%s> is not known; %s", l.inService(parent), c.tag(), kindRemedy)
 	case c.kz() && homesOf(c.tag()) != "":
 		l.errorf(c.pos, rule, "%selement <%s> is not known inside <%s>; move it to %s", l.inService(parent), c.tag(), parent.tag(), homesOf(c.tag()))
 	case c.kz() && known == "" && meant == "":

@@ -60,9 +60,9 @@ var headerRows = append([]Entry{
 	row("kz:user.header", Name, "", "Header that [passes the authenticated user](../authentication.md#pass-the-user-to-the-backend) to the backend, such as `Remote-User`. Clients cannot spoof it, even with other case or punctuation").unset("none"),
 	row("kz:roles.header", Name, "", "The same for the roles, separated by commas. Roles that contain a comma are omitted").unset("none"),
 	row("kz:client.ip.header", Name, "", "Header that [passes the client IP](../reverse-proxy.md#pass-the-client-ip-to-your-framework) to the backend, such as `X-Real-IP`. It replaces the client's in any spelling. `none` disables it").withKeywords(none).unset("none").on(requestBackends).
-		sendsHeaderSince(Defaults14, "X-Real-IP"),
+		sendsHeader("X-Real-IP"),
 	row("kz:prefix.header", Name, "", "Header that passes the stripped path prefix to the backend, such as `X-Forwarded-Prefix`. Its value is `/app` for the accept `/app/` and the connect `/`. It replaces the client's header. If nothing is stripped, or the accept's path does not end in the connect path, the client's header is removed and none is sent").withKeywords(none).unset("none").on(requestBackends).
-		sendsHeaderSince(Defaults14, "X-Forwarded-Prefix"),
+		sendsHeader("X-Forwarded-Prefix"),
 	oneOf("kz:forwarded.keep", "none", "`private` passes on the headers named by `kz:client.ip.header` and `kz:prefix.header` if a client with a private or loopback IP, such as a proxy that is not in `kz:trusted.proxies`, has sent them",
 		means("none", false), means("private", true)).on(describingClients),
 	row("kz:request.header.set", Name, "", "[Header](../reverse-proxy.md#set-and-remove-headers) for each request to the backend, as `Name: value`. It replaces the client's").times(0, Many),

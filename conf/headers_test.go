@@ -73,7 +73,6 @@ func TestWrongProxyOptionNamesPlaceAndRemedy(t *testing.T) {
 		{"ws", prefixHeader, "Content_Length|Kz-Prefix", "", "kzfast handles itself"},
 		{"tcp", clientIPHeader, "X-Real-IP", "", "no effect"},
 		{"ws", "kz:forwarded.keep", "all", "", "none, private"},
-		{"ws", "kz:forwarded.keep", "private", forwarding, "without <kz:client.ip.header>"},
 		{"ws", rolesHeader, "Remote-Groups", "", "add a <realm-name>"},
 		{"tcp", userHeader, "Remote-User", "", "<kz:proxy.protocol>"},
 		{"ws", requestSet, "X-A: hunter2", redirects, "set that to 0"},

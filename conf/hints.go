@@ -21,14 +21,6 @@ func (l *loader) hintf(at Pos, format string, args ...any) {
 	l.hints = append(l.hints, Diagnostic{Pos: at, Text: fmt.Sprintf(format, args...)})
 }
 
-func (l *loader) hintOldestDefaults() {
-	if len(l.namedVersions) == 0 && l.version == Defaults13 {
-		text := fmt.Sprintf("without %[1]s, the oldest defaults apply; add %[1]s=%[2]q to <gateway-config> ('kzfast check --defaults %[2]s' lists what that changes), or %[1]s=%[3]q to keep them",
-			defaultsAttribute, LatestDefaults, Defaults13)
-		l.cfg.hints = append(l.cfg.hints, Diagnostic{Pos: l.root.pos, Text: text})
-	}
-}
-
 func (l *loader) hintStandbys(n *node, s *Service, p settings, u *Upstream) {
 	if len(s.Connects) > 1 && u.Policy == upstream.InOrder && !p.has("kz:connect.policy") {
 		l.hintf(n.pos, "%s: the first reachable backend gets all clients, and the others are standbys; "+

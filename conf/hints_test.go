@@ -73,13 +73,3 @@ func TestStandbyGetsAHintUnlessThePolicyIsWritten(t *testing.T) {
 		}
 	}
 }
-
-func TestOldestDefaultsGetAHintUnlessTheyAreNamed(t *testing.T) {
-	if got := mustParse(t, "a.xml", "").Hints(); len(got) != 1 || !strings.Contains(got[0], `kz:defaults="1.5"`) {
-		t.Errorf("got %q", got)
-	}
-	byFlag, _ := Parse("a.xml", []byte(document("")), Options{Defaults: Defaults15})
-	if got := append(byFlag.Hints(), withVersion(t, "1.3", "").Hints()...); got != nil {
-		t.Errorf("got %q", got)
-	}
-}

@@ -26,7 +26,6 @@ type HTTPProxyProperties struct {
 	PingInterval        time.Duration      `conf:"kz:grpc.ping.interval"` // 0 sends none
 	PingTimeout         time.Duration      `conf:"kz:grpc.ping.timeout"`
 	Handover            mode.Handover      `conf:"kz:handover"` // a proxy of its own then takes the WebSockets
-	SharedWebSockets    bool               `conf:"kz:handover.websockets"`
 	ForwardControl      bool               `conf:"kz:control.frames"`
 	ForwardsDots        bool               `conf:"kz:request.dot.segments"`
 	RequestBuffer       int64              `conf:"kz:request.buffer"` // bytes; 0 streams all bodies
@@ -74,8 +73,8 @@ var httpProxyType = &serviceType{
 		oneOf("kz:location.paths", "auto", "Whose path an [ambiguous absolute `Location`](redirects.md#redirects-of-a-backend) has: `back-end` adds the stripped prefix, `public` does not, `auto` decides by the request",
 			means("auto", mode.AutoPaths), means("back-end", mode.BackendPaths), means("public", mode.PublicPaths)).
 			on(needing("rewrite-location", "enable that, or remove it", func(s *Service) bool { return s.HTTPProxy.RewriteLocation })),
-		oneOf("use-forwarded", "ignore", "`Forwarded` and `X-Forwarded-*` headers: `inject` adds them, `ignore` passes them on, `exclude` removes them. Unless it is written, [resumable WebSockets](protocol.md#forwarding-headers-of-resumable-websockets) get `X-Forwarded-*` with defaults 1.3 too",
-			means("inject", mode.Inject), means("ignore", mode.Ignore), means("exclude", mode.Exclude)).breaking("S-9", "S-9").since(Defaults14, "inject", firstHop),
+		oneOf("use-forwarded", "ignore", "`Forwarded` and `X-Forwarded-*` headers: `inject` adds them, `ignore` passes them on, `exclude` removes them. Unless it is written, [resumable WebSockets](protocol.md#forwarding-headers-of-resumable-websockets) get `X-Forwarded-*` in a KAAZING file too",
+			means("inject", mode.Inject), means("ignore", mode.Ignore), means("exclude", mode.Exclude)).breaking("S-9", "S-9").when("inject", firstHop).inKaazingFiles("ignore"),
 		forwardedHeaderRow,
 		oneOf("kz:errors", "standard", "Status for backend failures: 502, 503 or 504 by cause, or (`compat`) always 504", means("standard", false), means("compat", true)),
 		row("kz:connect.timeout", Interval, "10 s", "Timeout for connecting to the backend. If written, it can [extend](backend-connections.md#slow-tls-handshakes) a TLS handshake").zeroIsDefault(),
@@ -84,8 +83,7 @@ var httpProxyType = &serviceType{
 		requestBufferRow,
 		oneOf("kz:request.dot.segments", "refuse", "Paths with a `.` or `..` segment, such as keys of S3 and Matrix: `refuse` responds with 400, and `forward` [passes them on unchanged](proxied-requests.md#dot-segments-and-double-slashes) unless they could lead to another route",
 			means("refuse", false), means("forward", true)),
-		oneOf("kz:handover.websockets", "separate", "Whether [WebSockets with handover](../zero-downtime.md#handover-with-httpproxy) share `kz:connect.maximum`, `kz:connect.rate`, `use-forwarded` and the rewriting of responses with requests",
-			means("separate", false), means("shared", true)).on(handingOver).since(Defaults14, "shared", always),
+		row("kz:handover.websockets", Name, "", "Limits of WebSockets with handover").as(Ignored, "WebSockets with handover always share the limits and header rules of requests"),
 	).with(headerRows...).with(upstreamRows...).with(healthCheckRows...).with(cookieRows...).with(handoverRows...).with(resumeRows...).with(controlFramesRow, eventIDsRow).inAnyOrder().unknownBreaks("S-9").fills(HTTPProxyProperties{}),
 	check: (*loader).checkHTTPProxy,
 }

@@ -15,15 +15,13 @@ type RedirectProperties struct {
 	KeepPath     bool   `conf:"kz:keep.path"`
 }
 
-var fixedTarget = condition{"without `kz:keep.path`", func(_ *node, s *Service) bool { return !s.Redirect.KeepPath }}
-
 var httpRedirectType = &serviceType{
 	name: "http.redirect", called: "redirect", needs: "accept properties", takes: usual,
 	accepts: httpSchemes,
 	properties: blockOf("http.redirect properties",
 		row("location", URIValue, "", "Target URI of the redirect. A [wildcard host](hosts.md#redirects) keeps the client's subdomain, and `https://*/` its whole host").times(1, 1).breaking("S-11", ""),
 		row("cache-control", Text, "", "`Cache-Control` of the response. Several elements are combined").times(0, Many),
-		row("status-code", Integer, "300", "HTTP status of the response").except("308", "with `kz:keep.path`").since(Defaults14, "302", fixedTarget).within(300, 399).breaking("S-11", ""),
+		row("status-code", Integer, "302", "HTTP status of the response").except("308", "with `kz:keep.path`").within(300, 399).breaking("S-11", ""),
 		oneOf("kz:keep.path", "off", "Append the request's path and query to `location`. If that has a path, even `/`, it replaces the accept's", means("on", true), means("off", false)),
 	).with(responseRows...).inAnyOrder().fills(RedirectProperties{}),
 	check: (*loader).checkRedirect,

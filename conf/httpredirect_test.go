@@ -12,7 +12,7 @@ func redirectWith(properties string) string {
 
 func TestKeepPathMakes308TheDefault(t *testing.T) {
 	for properties, want := range map[string]int{
-		"": 300, element("kz:keep.path", " On "): 308, element("kz:keep.path", "on") + element("status-code", "301"): 301,
+		"": 302, element("kz:keep.path", " On "): 308, element("kz:keep.path", "on") + element("status-code", "301"): 301,
 	} {
 		if got := mustParse(t, "a.xml", redirectWith(element("location", "https://h/?$top=1")+properties)).Services[0].Redirect.Status; got != want {
 			t.Errorf("%s: status %d, want %d", properties, got, want)

@@ -99,7 +99,7 @@ func (i *includer) content(c *node) []*node {
 		return []*node{root}
 	}
 	if root.tag() == "gateway-config" {
-		i.l.takeDefaultsAttributes(root)
+		i.l.takeKindAttributes(root)
 	}
 	return root.moveTo(c.parent)
 }

@@ -10,24 +10,24 @@ var relayCluster = blockWith("cluster", "name=c", "accept=tcp://127.0.0.1:5942",
 func TestRelayOption(t *testing.T) {
 	const key = "MDEyMzQ1Njc4OWFiY2RlZjAxMjM0NTY3ODlhYmNkZWY="
 	for _, tt := range []struct {
-		version                      DefaultsVersion
+		version                      Kind
 		key, connect, value, warning string
 		want                         bool
 	}{
-		{Defaults13, key, "tcp://b:1", "", "", false},
-		{Defaults13, key, "ws://b/", "on", "", true},
-		{Defaults14, key, "ssl://b:1", "", "", true},
-		{Defaults14, key, "tcp://b:1", "off", "", false},
-		{Defaults14, key, "udp://b:1", "", "", false},
-		{Defaults14, key, "udp://b:1", "on", "no effect on backends that use UDP", true},
-		{Defaults14, "", "tcp://b:1", "on", "no effect without a cluster key", true},
+		{KaazingFile, key, "tcp://b:1", "", "", true},
+		{KaazingFile, key, "ws://b/", "on", "", true},
+		{KzfastFile, key, "ssl://b:1", "", "", true},
+		{KzfastFile, key, "tcp://b:1", "off", "", false},
+		{KzfastFile, key, "udp://b:1", "", "", false},
+		{KzfastFile, key, "udp://b:1", "on", "no effect on backends that use UDP", true},
+		{KzfastFile, "", "tcp://b:1", "on", "no effect without a cluster key", true},
 	} {
 		t.Setenv(ClusterKeyVariable, tt.key)
 		properties := ""
 		if tt.value != "" {
 			properties = blockWith("properties", "kz:connect.relay="+tt.value)
 		}
-		c, ds := Parse("m.xml", []byte(document(serviceOf("proxy", "ws://a/", tt.connect, properties)+relayCluster)), Options{Defaults: tt.version})
+		c, ds := Parse("m.xml", []byte(document(serviceOf("proxy", "ws://a/", tt.connect, properties)+relayCluster)), Options{Kind: tt.version})
 		if c == nil {
 			t.Fatal(ds)
 		}

@@ -23,12 +23,12 @@ var resumingClients = needing("kz:client.grace", "add that, or remove it", func(
 var resumeRows = []Entry{
 	row("kz:client.grace", Interval, "0", "How long a [resumable](../resumable-streams.md) event stream or WebSocket waits for a client that has lost its connection, such as `30 s`. 0 turns resumption off").on(webSocketAccepts.or(httpProxies)),
 	row("kz:client.window", Size, "256k", "Bytes that are kept for a resumable client in each direction, from `4k` to `4M`").zeroIsDefault().on(resumingClients),
-	row("kz:client.silence", Interval, "0", "Silence of a resumable WebSocket's client after which its [grace period begins](client-libraries.md#slow-links), although the connection seems open. With 0 it begins when the kernel gives up, after about 100 s").on(resumingClients).since(Defaults15, "4 s", always),
-	row("kz:client.credentials", Name, "auto", "[What a client must repeat](event-streams.md#credentials) to resume its session: `any`, `auto`, `none`, or a list of `cookie:NAME`, `header:NAME` and `query:NAME`").withKeywords("any", "auto", none).reading(credentialList).on(resumingClients).since(Defaults15, "any", always),
+	row("kz:client.silence", Interval, "4 s", "Silence of a resumable WebSocket's client after which its [grace period begins](client-libraries.md#slow-links), although the connection seems open. With 0 it begins when the kernel gives up, after about 100 s").on(resumingClients),
+	row("kz:client.credentials", Name, "any", "[What a client must repeat](event-streams.md#credentials) to resume its session: `any`, `auto`, `none`, or a list of `cookie:NAME`, `header:NAME` and `query:NAME`").withKeywords("any", "auto", none).reading(credentialList).on(resumingClients),
 }
 
-var eventIDsRow = oneOf("kz:client.event.ids", "all", "[Which readers](event-streams.md#who-gets-event-ids) of an event stream get IDs to resume it by. `accept`: those that send `Accept: text/event-stream`. `all` breaks some SDKs, such as Gemini's",
-	means("all", mode.IDsForAll), means("accept", mode.IDsByAccept), means("none", mode.NoIDs)).on(resumingClients).since(Defaults14, "accept", always)
+var eventIDsRow = oneOf("kz:client.event.ids", "accept", "[Which readers](event-streams.md#who-gets-event-ids) of an event stream get IDs to resume it by. `accept`: those that send `Accept: text/event-stream`. `all` breaks some SDKs, such as Gemini's",
+	means("all", mode.IDsForAll), means("accept", mode.IDsByAccept), means("none", mode.NoIDs)).on(resumingClients)
 
 var credentialList = &syntax{forms: "any, auto, none, or a list such as cookie:sid, header:Authorization, query:token", parse: parseCredentials}
 

@@ -25,8 +25,8 @@ func Schema() map[string]string {
 	for _, e := range []*Entry{configBlock.row("service"), configBlock.row("service-defaults"), configBlock.row("security"), configBlock.row("cluster"), securityBlock.row("realm")} {
 		global += w.element(schemaElement{e}) // the root of an included file
 	}
-	version := label("defaults", "", "Version of the default values. Without it, the oldest apply", defaultsVersions...)
-	fmt.Fprintf(&w.kz, "<xs:attribute name=\"defaults\">%s%s</xs:attribute>\n", schemaElement{&version}.annotation(), schemaElement{&version}.simpleType())
+	kind := label("defaults", "", "The kind of file: 1.3 for a KAAZING file, and otherwise a kzfast file. Without it, the namespace decides", "1.3", "1.4", "1.5")
+	fmt.Fprintf(&w.kz, "<xs:attribute name=\"defaults\">%s%s</xs:attribute>\n", schemaElement{&kind}.annotation(), schemaElement{&kind}.simpleType())
 	w.kz.WriteString(`<xs:simpleType name="parameter"><xs:restriction base="xs:token"><xs:pattern value=".*$\{.*\}.*"/></xs:restriction></xs:simpleType>` + "\n")
 	plain := schemaImport(KZNamespace, kzSchemaFile) + global + w.plain.String()
 	return map[string]string{
@@ -86,7 +86,7 @@ func (w *schemaWriter) complexType(x schemaElement) string {
 		children += fmt.Sprintf("  <xs:group ref=\"kz:%s\"/>\n", name)
 	}
 	if x[0].holds == configBlock {
-		attributes = fmt.Sprintf("<xs:attribute ref=%q/>", defaultsAttribute)
+		attributes = fmt.Sprintf("<xs:attribute ref=%q/>", kindAttribute)
 	}
 	out := &w.plain
 	if x[0].KZ() {

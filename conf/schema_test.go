@@ -167,7 +167,7 @@ func TestSchemaAgreesWithTheLoader(t *testing.T) {
 //ci:must-run
 func TestSchemaDescribesOptionsInPlainText(t *testing.T) {
 	text := Schema()[kzSchemaFile]
-	for _, want := range []string{"Load balancing policy. in-order uses", "Default: in-order", `<xs:enumeration value="round-robin"/>`} {
+	for _, want := range []string{"Load balancing policy. in-order uses", "otherwise in-order; in-order in a KAAZING file", `<xs:enumeration value="round-robin"/>`} {
 		if !strings.Contains(text, want) {
 			t.Errorf("the schema lacks %q", want)
 		}

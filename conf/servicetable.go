@@ -1,7 +1,6 @@
 package conf
 
 import (
-	"cmp"
 	_ "embed"
 	"fmt"
 	"slices"
@@ -17,7 +16,7 @@ const legacyIntro = `# Legacy KAAZING Gateway options
 
 <!-- Generated from conf by "make golden". -->
 
-These names occur in KAAZING Gateway configurations, and new configurations do not need them. An alias works like the option that it names.
+These names occur in KAAZING Gateway configurations or in older ones of kzfast, and new configurations do not need them. An alias works like the option that it names.
 An ignored option causes a warning, and a refused option causes an error. The [configuration reference](configuration.md) has all other options.
 `
 
@@ -67,7 +66,7 @@ func sections(legacy bool) (all []section) {
 // the options that they share instead of repeating them.
 func referencePage(brief bool) string {
 	var b strings.Builder
-	b.WriteString(referenceIntro + newDefaultsTable())
+	b.WriteString(referenceIntro)
 	first := make(map[string]string) // the block in which a row was first printed
 	for _, s := range sections(false) {
 		var own, from []string
@@ -92,20 +91,6 @@ func referencePage(brief bool) string {
 		}
 	}
 	return b.String()
-}
-
-// newDefaultsTable lists the options that have more than one default, each once.
-func newDefaultsTable() string {
-	rows := []string{"\n| Option | Without a version | New default | Since | Applies |\n|---|---|---|---|---|\n"}
-	for _, e := range Registry() {
-		for _, d := range e.newDefaults {
-			row := fmt.Sprintf("| `<%s>` | %s | %s | %s | %s |\n", e.Name, cell(e.shownOriginalDefault()), d.value, d.since, cmp.Or(d.when.text, "always"))
-			if !slices.Contains(rows, row) {
-				rows = append(rows, row)
-			}
-		}
-	}
-	return strings.Join(rows, "")
 }
 
 // anchor turns a block's name into the fragment of its heading.

@@ -148,11 +148,11 @@ func (t *serviceType) row() Entry {
 	return e
 }
 
-// resolveProperties fills the field of Properties that is for the service's type (§12.1). New defaults apply before
+// resolveProperties fills the field of Properties that is for the service's type (§12.1). Conditional defaults apply before
 // the type's checks, which thus see them like written values.
 func (l *loader) resolveProperties(n *node, s *Service, t *serviceType) {
 	if t.properties == nil || t.properties.fields == nil {
-		l.applyNewDefaults(n, s, l.acceptSettings(n), &s.AcceptOptions)
+		l.applyDefaults(n, s, l.acceptSettings(n), &s.AcceptOptions)
 		return
 	}
 	p := settingsOf(t.properties, l.java[t.properties], n.one("properties"))
@@ -168,9 +168,9 @@ func (l *loader) resolveProperties(n *node, s *Service, t *serviceType) {
 	if s.Proxy != nil {
 		l.connectInProperties(n, s, p)
 	}
-	l.applyNewDefaults(n, s, l.acceptSettings(n), &s.AcceptOptions)
-	l.applyNewDefaults(n, s, l.connectSettings(n), &s.ConnectOptions)
-	l.applyNewDefaults(n, s, p, properties)
+	l.applyDefaults(n, s, l.acceptSettings(n), &s.AcceptOptions)
+	l.applyDefaults(n, s, l.connectSettings(n), &s.ConnectOptions)
+	l.applyDefaults(n, s, p, properties)
 	if t.check != nil {
 		t.check(l, n, s, p)
 	}

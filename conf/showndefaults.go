@@ -36,9 +36,6 @@ func (c *Config) DefaultSettings() []Setting {
 	for _, s := range c.Settings {
 		d.written[s.Path] = true
 	}
-	if !d.written[defaultsAttribute] {
-		d.list = append(d.list, Setting{Path: defaultsAttribute, Value: c.defaults.String()})
-	}
 	d.add("kz:gateway", gatewayBlock, nil, reflect.ValueOf(c.Gateway))
 	for _, s := range c.Services {
 		if i := slices.IndexFunc(serviceTypes, func(t *serviceType) bool { return t.name == s.Type }); i >= 0 && s.Site == nil && s.Tolerated == "" {
@@ -85,7 +82,7 @@ func (d *defaultsList) add(path string, b *block, s *Service, model reflect.Valu
 		if isSet[e.Name] || e.Alias != "" || e.State != Served || isOutOfScope || e.shownDefault() == "" {
 			continue
 		}
-		value := e.shownOriginalDefault()
+		value := e.shownPlainDefault()
 		if model.IsValid() && len(b.fields.byTag[e.Name]) == 1 { // with two fields, both defaults are in use
 			value = e.defaultIn(model.FieldByIndex(b.fields.byTag[e.Name][0].index))
 		}
@@ -93,16 +90,19 @@ func (d *defaultsList) add(path string, b *block, s *Service, model reflect.Valu
 	}
 }
 
-// defaultIn returns the text for the final value of a row's field, which a version, another option or a variable may
+// defaultIn returns the text for the final value of a row's field, which the kind of file, another option or a variable may
 // have decided.
 func (e *Entry) defaultIn(field reflect.Value) string {
 	original, _ := e.parse(e.Default)
 	if reflect.DeepEqual(original, field.Interface()) || e.Default == "" && field.IsZero() {
 		return cmp.Or(e.Unset, e.Default)
 	}
-	texts := []string{e.exception.value}
-	for _, d := range e.newDefaults {
-		texts = append(texts, d.value)
+	texts := []string{e.exception.value, e.conditional.value}
+	if e.original != nil {
+		if field.IsZero() && *e.original == "" {
+			return "unset"
+		}
+		texts = append(texts, *e.original)
 	}
 	if e.Type == Switch {
 		texts = append(texts, "enabled", "disabled")

@@ -9,7 +9,8 @@ func TestDefaultSettingsAreThoseInEffect(t *testing.T) {
 	const timeout, via = "service app/properties/kz:response.timeout", "service app/connect-options/kz:connect.via"
 	web := func(more string) string { return proxyTo("http.proxy", "http://h:1/", more, "http://b:2/") }
 	for _, c := range []struct{ version, body, path, want string }{
-		{"1.3", "", "kz:defaults", "1.3"},
+		{"1.3", "", "kz:gateway/kz:log.timestamps", "unset"},
+		{"1.5", "", "kz:gateway/kz:log.timestamps", "enabled"},
 		{"1.3", "", "kz:gateway/kz:drain.timeout", "30 s"},
 		{"1.3", web(""), "service app/properties/use-forwarded", "ignore"},
 		{"1.5", web(""), "service app/properties/use-forwarded", "inject"},
@@ -37,7 +38,7 @@ func TestDefaultSettingsAreThoseInEffect(t *testing.T) {
 func TestDefaultSettingsRepeatNoSetting(t *testing.T) {
 	files, _ := filepath.Glob("testdata/good-*.xml")
 	for _, file := range files {
-		c, _ := Load(file, Options{Defaults: LatestDefaults})
+		c, _ := Load(file, Options{Kind: KzfastFile})
 		if c == nil {
 			continue // it needs parameters
 		}

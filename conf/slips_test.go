@@ -8,7 +8,7 @@ import (
 )
 
 func findingsOf(body string) Diagnostics {
-	_, ds := Parse("m.xml", []byte(document(body)), Options{Defaults: LatestDefaults})
+	_, ds := Parse("m.xml", []byte(document(body)), Options{Kind: KzfastFile})
 	return ds
 }
 

@@ -84,7 +84,7 @@ func TestStickyCookieIsCompleted(t *testing.T) {
 		element("connect", "tcp://127.0.0.1:5942")+element("kz:key-file", filepath.Join(dir, "cluster.key")))
 	body := cluster + cookieService("s", "tcp://b:1", "~", "r", "~.partitioned", "on") +
 		cookieService("t", "tcp://b:1", "~", "q", "~.key-file", filepath.Join(dir, "cookie.key"))
-	c, found := Parse("a.xml", []byte(document(body)), Options{Defaults: LatestDefaults})
+	c, found := Parse("a.xml", []byte(document(body)), Options{Kind: KzfastFile})
 	if found.Failed() {
 		t.Fatal(found)
 	}

@@ -25,7 +25,7 @@ func TestWordsTurnLimitsOff(t *testing.T) {
 	model := func(value string) string {
 		options := blockWith("properties", "kz:response.timeout="+value, "kz:connect.maximum="+value, "kz:connect.rate="+value) +
 			blockWith("accept-options", "kz:request.body.max="+value)
-		return positions.ReplaceAllString(dump(parseWith(t, Defaults13, serviceOf("http.proxy", "http://a/", "http://b/", options)).Services), "")
+		return positions.ReplaceAllString(dump(parseWith(t, KaazingFile, serviceOf("http.proxy", "http://a/", "http://b/", options)).Services), "")
 	}
 	for _, word := range []string{"off", "Unlimited", "none", "disabled"} {
 		if got, want := model(word), model("0"); got != want {

@@ -30,7 +30,6 @@ type Upstream struct {
 
 	RefuseUnhealthy bool `conf:"kz:connect.unhealthy"`
 	Rehome          bool `conf:"kz:connect.rehome"`
-	ResendOnce      bool `conf:"kz:connect.resend"`
 
 	DrainKeepsSessions bool          `conf:"kz:connect.drain.sessions"`
 	DNSRetention       time.Duration `conf:"kz:connect.dns.retention"` // 0: sessions follow each DNS answer
@@ -43,7 +42,7 @@ type Upstream struct {
 var upstreamRows = []Entry{
 	oneOf("kz:connect.policy", "in-order", "[Load balancing policy](../load-balancing.md#policies). `in-order` uses the first reachable backend",
 		means("in-order", upstream.InOrder), means("least-connections", upstream.LeastConnections), means("round-robin", upstream.RoundRobin), means("hash", upstream.Hash)).
-		since(Defaults14, "round-robin", namedReplicas),
+		when("round-robin", namedReplicas).inKaazingFiles("in-order"),
 	row("kz:connect.hash", Name, "address", "Key for the `hash` policy ([sticky sessions](../load-balancing.md#sticky-sessions)): `address`, `cookie:NAME`, `session-cookie:NAME`, `header:NAME`, [`session-header:NAME`](../load-balancing.md#session-ids-in-a-header-mcp), or for [rooms](../load-balancing.md#same-room-same-backend) `path`, [`path:DEPTH`](../load-balancing.md#session-ids-in-the-path-sockjs), `query:NAME` or `user`"),
 	row("kz:connect.weights", CSV, "", "Weights in the order of the connects, such as `2,1,0`. 0 marks a backup").unset("1 each").each(weightsFault),
 	row("kz:connect.maximum", Integer, "0", "Maximum connections per backend and member (`http.proxy`: requests in flight). 0 is unlimited").reading(countUpTo(1<<31 - 1)),
@@ -56,15 +55,14 @@ var upstreamRows = []Entry{
 		unset("none").reading(retryStatuses).on(handshakingBackends),
 	row("kz:connect.probe", Name, "", "Path for active [health checks](../load-balancing.md#health-checks), such as `/health`. For gRPC backends, `grpc.health.v1` or `grpc.health.v1:SERVICE`").unset("only backends that have failed are checked"),
 	oneOf("kz:connect.unhealthy", "serve", "While every backend fails its `kz:connect.probe`: `serve` still forwards clients, `refuse` responds with 503 or close code 1013", means("serve", false), means("refuse", true)),
-	oneOf("kz:connect.resend", "repeatedly", "How often a request or WebSocket handshake that a backend may have received is [sent again](../load-balancing.md#retries): `once`, or `repeatedly`, which is twice for a request and to every backend for a handshake",
-		means("once", true), means("repeatedly", false)).since(Defaults15, "once", sendsRequests),
 	oneOf("kz:connect.drain.sessions", "move", "Sessions that a cookie or a session header pins to a drained backend: `keep` them there [until the deadline](backends.md#sticky-sessions-in-a-drain), or `move` them at once",
-		means("keep", true), means("move", false)).since(Defaults14, "keep", pinnedSessions),
+		means("keep", true), means("move", false)).when("keep", pinnedSessions),
 	row("kz:connect.dns.retention", Interval, "10 min", "How long sticky sessions stay on an address that [DNS no longer lists](dns.md#an-address-that-an-answer-omits), up to `10 min`. With 0 they follow each answer").
 		reading(dnsRetention).on(hashingClients),
 	oneOf("kz:connect.rehome", "off", "Close clients with 1012 when their `hash` key leads to another healthy backend, which reunites a [split room](../load-balancing.md#same-room-same-backend)", means("on", true), means("off", false)),
 	oneOf("kz:connect.relay", "off", "While this member can reach no backend, [connect through a member that can](backend-relay.md). Needs a cluster key, and must be on at both members",
-		means("on", true), means("off", false)).since(Defaults14, "on", relayableInCluster),
+		means("on", true), means("off", false)).when("on", relayableInCluster),
+	row("kz:connect.resend", Name, "", "How often a request is sent again").as(Ignored, "a request that a backend may have received is sent again at most once"),
 }
 
 var dnsRetention = &syntax{forms: "write a duration from 0 to 10 min", parse: func(text string) (any, bool) {
@@ -109,10 +107,6 @@ var namedReplicas = condition{"for an `http.proxy` whose only connect is a host 
 	carrier := s.Carrier(s.Connects[0])
 	_, isAddress := carrier.URI.Addr()
 	return !isAddress && !isLoopback(carrier.URI) && !carrier.Reversed && carrier.URI.Scheme != "pipe" && carrier.URI.Socket == ""
-}}
-
-var sendsRequests = condition{"for an `http.proxy`, and a `proxy` with a WebSocket backend", func(_ *node, s *Service) bool {
-	return s.HTTPProxy != nil || slices.ContainsFunc(s.Connects, func(u URI) bool { return strings.HasPrefix(u.Scheme, "ws") })
 }}
 
 var pinnedSessions = condition{"with `kz:connect.cookie`, or the `kz:connect.hash` `cookie`, `session-cookie` or `session-header`", func(n *node, _ *Service) bool {

@@ -5,10 +5,10 @@ import (
 	"testing"
 )
 
-// The proxy for the WebSockets of a site reads the site's elements, but only the site is given the newer defaults.
+// The proxy for the WebSockets of a site reads the site's elements, but only the site is given the conditional defaults.
 func TestWebSocketsOfASiteShareItsOptions(t *testing.T) {
 	t.Parallel()
-	for _, v := range []DefaultsVersion{Defaults13, Defaults14, Defaults15} {
+	for _, v := range []Kind{KaazingFile, KzfastFile} {
 		for _, property := range []string{"kz:client.grace=30s", "kz:handover=resume"} {
 			services := parseWith(t, v, serviceOf("http.proxy", "http://a/", "http://b/", blockWith("properties", property))).Services
 			site, sockets := services[0], services[1]

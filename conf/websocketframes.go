@@ -13,9 +13,9 @@ var (
 	}}
 )
 
-var controlFramesRow = oneOf("kz:control.frames", "local", "`forward` passes [pings, pongs and Close frames without a code](websocket-proxying.md) between client and backend. With `local`, the gateway answers pings, and sends 1000 for a missing code",
-	means("local", false), means("forward", true)).on(decodingProxies).since(Defaults15, "forward", always)
+var controlFramesRow = oneOf("kz:control.frames", "forward", "`forward` passes [pings, pongs and Close frames without a code](websocket-proxying.md) between client and backend. With `local`, the gateway answers pings, and sends 1000 for a missing code",
+	means("local", false), means("forward", true)).on(decodingProxies)
 
 var webSocketCompressionRow = oneOf("kz:ws.compression", "disabled", "Negotiate `permessage-deflate`: always (`enabled`), or [if the backend does](websocket-proxying.md#compression) (`back-end`)",
 	means("enabled", mode.GatewayCompression), means("disabled", mode.NoCompression), means("back-end", mode.BackendCompression)).
-	on(webSocketAccepts.or(framingSites), notBalancers).since(Defaults15, "back-end", forwardedHandshakes)
+	on(webSocketAccepts.or(framingSites), notBalancers).when("back-end", forwardedHandshakes)

@@ -3,8 +3,6 @@ package conf
 import (
 	"slices"
 	"strings"
-
-	"github.com/kzfast/kzfast/internal/session/mode"
 )
 
 // webSocketsSuffix follows the name of an http.proxy in the name of the service for its WebSockets.
@@ -26,7 +24,7 @@ func (l *loader) webSocketsOf(n *node, httpProxy *Service) *Service {
 		return nil
 	}
 	// Behind a tunnel, the outer gateway has described the client.
-	httpProxy.HTTPProxy.describesResumableClients = !handsOver && l.version == Defaults13 && !p.has("use-forwarded") &&
+	httpProxy.HTTPProxy.describesResumableClients = !handsOver && l.kind == KaazingFile && !p.has("use-forwarded") &&
 		!slices.ContainsFunc(httpProxy.Accepts, func(a *Accept) bool { return a.Reversed })
 	s := *httpProxy
 	s.Site, s.OnlyResumable = httpProxy, !handsOver
@@ -41,7 +39,7 @@ func (l *loader) webSocketsOf(n *node, httpProxy *Service) *Service {
 	}
 	s.Properties = Properties{Proxy: new(ProxyProperties)}
 	settingsOf(l.types[s.Type].properties, n.one("properties")).fill(s.Proxy)
-	// These have versioned defaults, which the site has and the elements lack.
+	// These have conditional defaults, which the site has and the elements lack.
 	s.Proxy.Upstream, s.Proxy.Headers = httpProxy.HTTPProxy.Upstream, httpProxy.HTTPProxy.Headers
 	s.Proxy.ForwardControl, s.Proxy.Resume = httpProxy.HTTPProxy.ForwardControl, httpProxy.HTTPProxy.Resume
 	s.ConnectOptions.ClientRequest, s.ConnectOptions.ProxyProtocol = true, false
@@ -52,12 +50,6 @@ func (l *loader) webSocketsOf(n *node, httpProxy *Service) *Service {
 		s.CrossSite = []CrossSite{{Origin: "*", Methods: []string{"GET"}, Pos: n.pos}}
 	}
 	return &s
-}
-
-// SeparatesWebSockets reports whether the WebSockets that are handed over have backend limits and header rules of their
-// own.
-func (p *HTTPProxyProperties) SeparatesWebSockets() bool {
-	return p.Handover != mode.NoHandover && !p.SharedWebSockets
 }
 
 // handoverObstacle says why the WebSockets of an http.proxy cannot be handed over, and what to do; "" if they can.

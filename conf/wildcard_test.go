@@ -32,7 +32,7 @@ func TestParsePattern(t *testing.T) {
 }
 
 func TestWildcardAcceptListensEverywhereAndNeedsNoName(t *testing.T) {
-	c := parseWith(t, Defaults15, serviceOf("echo", "ws://*.example.com.:81/", "", ""))
+	c := parseWith(t, KzfastFile, serviceOf("echo", "ws://*.example.com.:81/", "", ""))
 	if a := c.Services[0].Accepts[0]; a.URI.Host != "*.example.com" || a.Bind != (Bind{Port: 81}) || len(c.HostNames()) > 0 {
 		t.Errorf("got %s at %s, and the names %v", a.URI, a.Bind, c.HostNames())
 	}

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"io"
 
 	"github.com/spf13/cobra"
 
@@ -26,8 +25,6 @@ Since a file may belong to another machine, findings about this host are only wa
 --resolve makes them errors: use it on the machine that runs the file. With several files
 it also shows what the host names of balancers resolve to.
 
---defaults VERSION also lists the options whose values that version changes in each file.
-
 Notes on standard error point out what is valid but rarely meant. They change no exit status.
 
 Exit status: 0 valid, 255 invalid, 2 usage error.`,
@@ -37,11 +34,7 @@ Exit status: 0 valid, 255 invalid, 2 usage error.`,
 			if err != nil {
 				return err
 			}
-			var changes io.Writer
-			if flags.defaults != "" {
-				changes = cmd.OutOrStdout()
-			}
-			if !check.Report(cmd.OutOrStdout(), changes, cmd.ErrOrStderr(), files, o, resolve, tryBuild) {
+			if !check.Report(cmd.OutOrStdout(), cmd.ErrOrStderr(), files, o, resolve, tryBuild) {
 				return errReported
 			}
 			return nil

@@ -72,7 +72,7 @@ func newNew() *cobra.Command {
 	}
 	f.add(cmd)
 	// Not the latest version: scripts rely on the meaning of the file, and release 1.4.0 would refuse it.
-	cmd.Flags().StringVar(&version, "defaults", conf.Defaults14.String(), "`version` of the defaults that the file relies on; 1.3 writes each option, so that release 1.3.0 can run it")
+	cmd.Flags().StringVar(&version, "defaults", "1.5", "`version` of the defaults that the file relies on; 1.3 writes each option, so that release 1.3.0 can run it")
 	cmd.Flags().BoolVar(&f.floating, "floating", false, "clients connect to an address that moves between the --hosts, as with keepalived")
 	cmd.MarkFlagsMutuallyExclusive("floating", "firewall")
 	cmd.Flags().BoolVar(&f.force, "force", false, "overwrite an existing configuration")
@@ -80,7 +80,7 @@ func newNew() *cobra.Command {
 }
 
 // writeDraft asks or takes the flags, writes, and says what to do next.
-func writeDraft(cmd *cobra.Command, file string, f newFlags, defaults conf.DefaultsVersion) error {
+func writeDraft(cmd *cobra.Command, file string, f newFlags, defaults conf.Kind) error {
 	if file == standardOutput {
 		file = "-"
 	}
@@ -131,9 +131,6 @@ func writeDraft(cmd *cobra.Command, file string, f newFlags, defaults conf.Defau
 		return err
 	}
 	if isStream(file) {
-		if asRun && !asked && !cmd.Flags().Changed("defaults") && plan.Back().TakesRequests() {
-			_, _ = fmt.Fprintf(cmd.ErrOrStderr(), "'kzfast run' uses this only with --defaults %s. To see what it uses without, add --defaults %s here.\n", defaults, conf.Defaults13)
-		}
 		if plan.NeedsKeyFile() {
 			fmt.Fprintf(cmd.ErrOrStderr(), "It needs a key beside it: kzfast keys --make %s\n", setup.KeyFile)
 		}
@@ -148,10 +145,6 @@ func writeDraft(cmd *cobra.Command, file string, f newFlags, defaults conf.Defau
 	}
 	if err := writeFiles(cmd.OutOrStdout(), file, text, plan, f.force); err != nil {
 		return err
-	}
-	if !cmd.Flags().Changed("defaults") {
-		_, _ = fmt.Fprintf(cmd.ErrOrStderr(), "\nThe file has defaults %s, and 'kzfast run' without a file has %s. Give both commands --defaults %s, the recommended version.\n",
-			defaults, conf.Defaults13, conf.LatestDefaults)
 	}
 	return nil
 }

@@ -23,7 +23,7 @@ func TestStickyCookieFlag(t *testing.T) {
 		"--behind /a=http://a:1,/b=ws://b:1":                 {"route round-robin", "route-2 least-connections"},
 		"--behind http://a:1 --front :81 --front ws://h:82/": {"route round-robin"},
 	} {
-		text := testkit.Must(testkit.Must(planFromFlags(conf.LatestDefaults, flags+" --sticky-cookie route")).Text())
+		text := testkit.Must(testkit.Must(planFromFlags(conf.KzfastFile, flags+" --sticky-cookie route")).Text())
 		cfg, faults := conf.Parse("member.xml", []byte(text), conf.Options{})
 		if len(faults) > 0 {
 			t.Fatalf("%s: %s\n%s", flags, faults, text)
@@ -40,7 +40,7 @@ func TestStickyCookieFlag(t *testing.T) {
 		"--behind echo --sticky-cookie route":     "--sticky-cookie: it needs",
 		"--behind http://a --sticky-cookie a=b;c": "write only the cookie's name",
 	} {
-		if _, err := planFromFlags(conf.LatestDefaults, flags); err == nil || !strings.Contains(err.Error(), want) {
+		if _, err := planFromFlags(conf.KzfastFile, flags); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: got %v, want %q", flags, err, want)
 		}
 	}

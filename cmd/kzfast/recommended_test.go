@@ -31,10 +31,10 @@ func TestNewWritesWhatRunUses(t *testing.T) {
 		if err := run.ParseFlags(strings.Fields(flags)); err != nil {
 			t.Fatal(err)
 		}
-		used := conf.Options{Defaults: conf.LatestDefaults, Define: make(map[string]string)}
+		used := conf.Options{Kind: conf.KzfastFile, Define: make(map[string]string)}
 		testkit.Must(f.configure(&used, io.Discard))
 		file := filepath.Join(t.TempDir(), "member.xml")
-		said := testkit.Must(output(newNew(), append(strings.Fields(flags), "--defaults", conf.LatestDefaults.String(), file)...))
+		said := testkit.Must(output(newNew(), append(strings.Fields(flags), "--defaults", "1.5", file)...))
 		if written := string(testkit.Must(os.ReadFile(file))); written != string(used.Text) || strings.Contains(said, "--defaults") {
 			t.Errorf("%s: new says\n%s\nand writes\n%s\nbut run uses\n%s", flags, said, written, used.Text)
 		}
@@ -44,7 +44,7 @@ func TestNewWritesWhatRunUses(t *testing.T) {
 func TestNewWithoutAVersionRecommendsOne(t *testing.T) {
 	t.Parallel()
 	said := testkit.Must(output(newNew(), "--behind", "echo", filepath.Join(t.TempDir(), "member.xml")))
-	if !strings.Contains(said, "Give both commands --defaults "+conf.LatestDefaults.String()) {
+	if !strings.Contains(said, "Give both commands --defaults "+"1.5") {
 		t.Errorf("got %s", said)
 	}
 }
@@ -60,7 +60,7 @@ func TestShownCommandsSelectTheRecommendedDefaults(t *testing.T) {
 			texts[page] = regexp.MustCompile(`(?s)<!--.*?-->`).ReplaceAllString(string(testkit.Must(os.ReadFile(page))), "")
 		}
 	}
-	selects := regexp.MustCompile(`(?i)defaults[ =]` + regexp.QuoteMeta(conf.LatestDefaults.String()))
+	selects := regexp.MustCompile(`(?i)defaults[ =]` + regexp.QuoteMeta("1.5"))
 	found := 0
 	for name, text := range texts {
 		for _, command := range firstCommand.FindAllString(text, -1) {

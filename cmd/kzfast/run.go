@@ -21,7 +21,7 @@ type configFlags struct {
 func (f *configFlags) add(cmd *cobra.Command) {
 	cmd.Flags().StringArrayVarP(&f.defines, "define", "D", nil, "set a configuration parameter as `name=value`; repeatable")
 	cmd.Flags().BoolVar(&f.strict, "strict", false, "treat unsupported service types as errors instead of warnings")
-	cmd.Flags().StringVar(&f.defaults, "defaults", "", "`version` of the defaults, such as "+conf.LatestDefaults.String()+", unless the file names one; also "+variableOf("defaults"))
+	cmd.Flags().StringVar(&f.defaults, "defaults", "", "`version` of the defaults, such as 1.5, unless the file names one; also "+variableOf("defaults"))
 }
 
 // featureGate begins what switched KAAZING Gateway's features on and does
@@ -45,16 +45,16 @@ func (f *configFlags) options() (conf.Options, error) {
 	}
 	var err error
 	if f.defaults != "" {
-		o.Defaults, err = parseDefaults("--defaults", f.defaults)
+		o.Kind, err = parseDefaults("--defaults", f.defaults)
 	} else if text := strings.TrimSpace(os.Getenv(variableOf("defaults"))); text != "" {
-		o.Defaults, err = parseDefaults(variableOf("defaults"), text)
+		o.Kind, err = parseDefaults(variableOf("defaults"), text)
 	}
 	return o, err
 }
 
 // parseDefaults reads the version in a flag or a variable.
-func parseDefaults(source, text string) (conf.DefaultsVersion, error) {
-	v, err := conf.ParseDefaultsVersion(text)
+func parseDefaults(source, text string) (conf.Kind, error) {
+	v, err := conf.ParseKind(text)
 	if err != nil {
 		return 0, fmt.Errorf("%s: %w", source, err)
 	}

@@ -57,7 +57,7 @@ func TestContainerIsOperatedFromTheEnvironment(t *testing.T) {
 }
 
 // planFromFlags returns what a command line of run or new describes.
-func planFromFlags(defaults conf.DefaultsVersion, line string) (*setup.Plan, error) {
+func planFromFlags(defaults conf.Kind, line string) (*setup.Plan, error) {
 	var f newFlags
 	cmd, p := new(cobra.Command), &setup.Plan{Defaults: defaults}
 	f.add(cmd)
@@ -75,7 +75,7 @@ func TestContainerFlagsReachTheConfigurationAsText(t *testing.T) {
 	if err != nil || os.WriteFile(caFile, root, 0o600) != nil {
 		t.Fatal("no CA file", err)
 	}
-	for _, defaults := range []conf.DefaultsVersion{0, conf.Defaults14} {
+	for _, defaults := range []conf.Kind{0, conf.KzfastFile} {
 		p, err := planFromFlags(defaults, "--front https://gw.test/ --behind http://127.0.0.1:3000,/mq=mqtt --compression --probe-listen :9001 --health-check /up?"+odd+
 			" --access-log "+logFile+" --access-log-format JSON --acme-directory https://ca.test/"+odd+" --acme-email a&${b}@example.com --acme-ca-file "+caFile)
 		if err != nil {

@@ -49,7 +49,7 @@ func (f *filelessFlags) configure(o *conf.Options, notes io.Writer) (name string
 	}
 	// Keep the forwarding headers, because commands that predate --trusted-proxies may run behind a proxy that sets
 	// X-Real-IP or X-Forwarded-Prefix.
-	p := &setup.Plan{Wildcard: true, KeepForwarded: true, Defaults: o.Defaults, KeyInEnvironment: conf.ClusterKeyText() != ""}
+	p := &setup.Plan{Wildcard: true, KeepForwarded: true, Defaults: o.Kind, KeyInEnvironment: conf.ClusterKeyText() != ""}
 	if f.notes, err = f.completeRepeated(p); err != nil {
 		return "", err
 	}

@@ -12,7 +12,7 @@ import (
 func TestForwardAuthFlagProtectsAllButTheLoginPages(t *testing.T) {
 	t.Parallel()
 	const auth = " --forward-auth http://sso:4180/verify?a=1&b=2 --forward-auth-headers Remote-User --forward-auth-headers Remote-Email"
-	for _, version := range []conf.DefaultsVersion{conf.Defaults13, conf.Defaults15} {
+	for _, version := range []conf.Kind{conf.KaazingFile, conf.KzfastFile} {
 		for _, flags := range []string{
 			"--behind echo",
 			"--behind http://a:1/ --grace 1m --health-check /health --forward-auth-path /oauth2/",
@@ -61,7 +61,7 @@ func TestForwardAuthFlagsThatDoNotFit(t *testing.T) {
 		"--forward-auth http://sso --forward-auth-headers X-*":                             "is not a header name",
 		"--forward-auth http://sso --forward-auth-path /oauth2/ --behind /oauth2=http://a": "has a backend already",
 	} {
-		if _, err := planFromFlags(conf.Defaults15, line); err == nil || !strings.Contains(err.Error(), want) {
+		if _, err := planFromFlags(conf.KzfastFile, line); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: got %v, want %q", line, err, want)
 		}
 	}
@@ -81,7 +81,7 @@ func TestFlagsWithoutABackendToApplyToAreRefused(t *testing.T) {
 		"--behind grpc://a:1 --compression":                     "only HTTP responses",
 		"--behind grpc://a:1 --grace 1m":                        "gRPC calls cannot be resumed",
 	} {
-		if _, err := planFromFlags(conf.Defaults15, line); err == nil || !strings.Contains(err.Error(), want) {
+		if _, err := planFromFlags(conf.KzfastFile, line); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: got %v, want %q", line, err, want)
 		}
 	}
@@ -96,7 +96,7 @@ func TestForwardAuthPathIsAbsolute(t *testing.T) {
 			"http://one:81/a/", "http://one:81/b/", "http://two:81/b/", "http://one:81/oauth2/", "http://two:81/oauth2/",
 		},
 	} {
-		p, err := planFromFlags(conf.Defaults15, flags+" --forward-auth http://sso:4180/ --forward-auth-path /oauth2/")
+		p, err := planFromFlags(conf.KzfastFile, flags+" --forward-auth http://sso:4180/ --forward-auth-path /oauth2/")
 		if err != nil {
 			t.Fatalf("%s: %v", flags, err)
 		}

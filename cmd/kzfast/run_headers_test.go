@@ -28,8 +28,8 @@ func TestNewPrintsWhatRunUses(t *testing.T) {
 	t.Parallel()
 	const behind = "/api=http://127.0.0.1:3000/"
 	s := newShell(t)
-	for _, version := range []conf.DefaultsVersion{conf.Defaults13, conf.Defaults14} {
-		f, o := filelessFlags{newFlags: newFlags{behind: []string{behind}}}, conf.Options{Defaults: version}
+	for _, version := range []conf.Kind{conf.KaazingFile, conf.KzfastFile} {
+		f, o := filelessFlags{newFlags: newFlags{behind: []string{behind}}}, conf.Options{Kind: version}
 		if _, err := f.configure(&o, io.Discard); err != nil {
 			t.Fatal(err)
 		}

@@ -70,7 +70,7 @@ func TestGraceCredentialsChoosesWhatAReturnRepeats(t *testing.T) {
 func TestUpgradeFlagsReachEveryServiceThatTheyConcern(t *testing.T) {
 	t.Parallel()
 	const flags = "--behind /a/=http://a:1/,/b=ws://b:1 --sticky --dns-retention 30s --grace 1m --grace-credentials query:t --location-paths public"
-	for _, version := range []conf.DefaultsVersion{conf.Defaults13, conf.Defaults15} {
+	for _, version := range []conf.Kind{conf.KaazingFile, conf.KzfastFile} {
 		text, err := newShell(t).command(strings.Fields("new - --defaults " + version.String() + " " + flags)...).Output()
 		cfg, faults := conf.Parse("member.xml", text, conf.Options{})
 		if err != nil || len(faults) > 0 {
@@ -103,7 +103,7 @@ func TestUpgradeFlagsThatDoNotFit(t *testing.T) {
 		"--behind http://a --dns-retention 0":                            "add --sticky",
 		"--behind http://a --sticky --dns-retention 11m":                 "from 0 to 10 min",
 	} {
-		if _, err := planFromFlags(conf.Defaults14, line); err == nil || !strings.Contains(err.Error(), want) {
+		if _, err := planFromFlags(conf.KzfastFile, line); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: got %v, want %q", line, err, want)
 		}
 	}

@@ -74,7 +74,7 @@ var changedDefaults = []harness.Change{
 	{File: "conf/directory.go", Before: `oneOf("kz:range", "off"`, After: `oneOf("kz:range", "on"`},
 	{File: "conf/httpproxy.go", Before: `oneOf("use-forwarded", "ignore"`, After: `oneOf("use-forwarded", "inject"`},
 	{File: "conf/httpproxy.go", Before: `"kz:response.timeout", Interval, "60 s"`, After: `"kz:response.timeout", Interval, "61 s"`},
-	{File: "conf/gateway.go", Before: `since(Defaults15, "3"`, After: `since(Defaults15, "4"`},
+	{File: "conf/gateway.go", Before: `since(KzfastFile, "3"`, After: `since(KzfastFile, "4"`},
 }
 
 // The comparison fails when a default is changed.

@@ -11,7 +11,6 @@ import (
 
 	"github.com/gobwas/ws"
 
-	"github.com/kzfast/kzfast/conf"
 	"github.com/kzfast/kzfast/internal/testutil/testkit"
 	"github.com/kzfast/kzfast/wsproto"
 )
@@ -21,7 +20,7 @@ func hasHandover(p framePath) bool { return p.handover }
 
 func TestPingsPassEndToEnd(t *testing.T) {
 	t.Parallel()
-	onFramePaths(t, conf.Defaults15, nil, func(_ *testing.T, r *frameRig) {
+	onFramePaths(t, "", nil, func(_ *testing.T, r *frameRig) {
 		client, backend := r.open("/")
 		for _, payload := range []string{"", "ping", strings.Repeat("x", 125)} {
 			backend.passes(client, ws.OpPing, payload)
@@ -39,9 +38,9 @@ func TestPingsPassEndToEnd(t *testing.T) {
 	})
 }
 
-func TestDefaults14AnswerPingsAndDoNotCompress(t *testing.T) {
+func TestLocalControlFramesAndNoCompression(t *testing.T) {
 	t.Parallel()
-	onFramePaths(t, conf.Defaults14, nil, func(t *testing.T, r *frameRig) {
+	onFramePaths(t, localFrames, nil, func(t *testing.T, r *frameRig) {
 		client, backend := r.open("/", deflateOffer)
 		if client.deflates || backend.deflates {
 			t.Error("compression was negotiated")
@@ -57,7 +56,7 @@ func TestDefaults14AnswerPingsAndDoNotCompress(t *testing.T) {
 
 func TestCloseWithoutACode(t *testing.T) {
 	t.Parallel()
-	for v, want := range map[conf.DefaultsVersion]struct{ payload, end string }{conf.Defaults14: {"\x03\xe8", "1000 "}, conf.Defaults15: {"", "1005 "}} {
+	for v, want := range map[string]struct{ payload, end string }{localFrames: {"\x03\xe8", "1000 "}, "": {"", "1005 "}} {
 		onFramePaths(t, v, nil, func(_ *testing.T, r *frameRig) {
 			client, backend := r.open("/")
 			if backend.send(ws.OpClose, ""); r.grace {
@@ -83,7 +82,7 @@ func TestCloseWithoutACode(t *testing.T) {
 
 func TestGatewayAnswersPingsForAnAbsentClient(t *testing.T) {
 	t.Parallel()
-	onFramePaths(t, conf.Defaults15, hasGrace, func(_ *testing.T, r *frameRig) {
+	onFramePaths(t, "", hasGrace, func(_ *testing.T, r *frameRig) {
 		client, backend := r.open("/")
 		backend.passes(client, ws.OpPing, "lost")
 		client.Close()
@@ -103,7 +102,7 @@ const closeServiceRestart = "\x03\xf4"
 
 func TestPingsPassAfterAHandover(t *testing.T) {
 	t.Parallel()
-	onFramePaths(t, conf.Defaults15, hasHandover, func(_ *testing.T, r *frameRig) {
+	onFramePaths(t, "", hasHandover, func(_ *testing.T, r *frameRig) {
 		client, backend := r.open("/")
 		if client.passes(backend, ws.OpPing, "lost"); r.grace {
 			client.next()
@@ -118,7 +117,7 @@ func TestPingsPassAfterAHandover(t *testing.T) {
 
 func TestReloadLosesNoPong(t *testing.T) {
 	t.Parallel()
-	onFramePaths(t, conf.Defaults15, nil, func(t *testing.T, r *frameRig) {
+	onFramePaths(t, "", nil, func(t *testing.T, r *frameRig) {
 		client, backend := r.open("/")
 		reload := func(value string, isApplied func() bool) {
 			r.commit(r.config("<kz:control.frames>"+value+"</kz:control.frames>", ""))
@@ -174,7 +173,7 @@ func (e *frameEnd) wantMessage(text string) {
 func TestBackendCompressionReachesTheClient(t *testing.T) {
 	t.Parallel()
 	text, compressed := compressedJSON()
-	onFramePaths(t, conf.Defaults15, nil, func(t *testing.T, r *frameRig) {
+	onFramePaths(t, "", nil, func(t *testing.T, r *frameRig) {
 		for _, tt := range []struct{ target, offer string }{{"/?plain", deflateOffer}, {"/", "X-Offer: none"}} {
 			if client, backend := r.open(tt.target, tt.offer); client.deflates || backend.deflates {
 				t.Errorf("%v: compression was negotiated", tt)
@@ -194,7 +193,7 @@ func TestBackendCompressionReachesTheClient(t *testing.T) {
 
 func TestBackendThatRejectsCompressionIsDialedWithout(t *testing.T) {
 	t.Parallel()
-	onFramePaths(t, conf.Defaults15, nil, func(t *testing.T, r *frameRig) {
+	onFramePaths(t, "", nil, func(t *testing.T, r *frameRig) {
 		for range 3 {
 			if client, backend := r.open("/a?strict", deflateOffer); client.deflates || backend.deflates {
 				t.Error("compression was negotiated")
@@ -211,7 +210,7 @@ func TestBackendThatRejectsCompressionIsDialedWithout(t *testing.T) {
 
 func TestRejectionForAnotherReasonKeepsCompression(t *testing.T) {
 	t.Parallel()
-	onFramePaths(t, conf.Defaults15, nil, func(t *testing.T, r *frameRig) {
+	onFramePaths(t, "", nil, func(t *testing.T, r *frameRig) {
 		c := testkit.Must(net.Dial("tcp", r.at))
 		defer c.Close()
 		c.SetDeadline(time.Now().Add(patience))
@@ -228,7 +227,7 @@ func TestRejectionForAnotherReasonKeepsCompression(t *testing.T) {
 func TestCompressedMessagesAreReplayedToTheClient(t *testing.T) {
 	t.Parallel()
 	_, compressed := compressedJSON()
-	onFramePaths(t, conf.Defaults15, hasGrace, func(t *testing.T, r *frameRig) {
+	onFramePaths(t, "", hasGrace, func(t *testing.T, r *frameRig) {
 		client, backend := r.open("/", deflateOffer)
 		backend.sendFrame(compressed)
 		client.wantCompressed(compressed)
@@ -251,7 +250,7 @@ func TestHandoverReplaysCompressedMessagesInflated(t *testing.T) {
 	text := strings.Repeat("again ", 100)
 	compressed := ws.NewTextFrame(wsproto.Deflate(nil, []byte(text)))
 	compressed.Header.Rsv = ws.Rsv(true, false, false)
-	onFramePaths(t, conf.Defaults15, hasHandover, func(_ *testing.T, r *frameRig) {
+	onFramePaths(t, "", hasHandover, func(_ *testing.T, r *frameRig) {
 		client, backend := r.open("/", deflateOffer)
 		client.sendFrame(compressed)
 		backend.want(ws.OpText, text)

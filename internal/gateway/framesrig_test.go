@@ -34,7 +34,7 @@ var framePaths = []framePath{
 type frameRig struct {
 	*reloading
 	framePath
-	defaults  conf.DefaultsVersion
+	options   string // properties of every configuration
 	at, back  string
 	backends  chan *frameEnd
 	sessionID string
@@ -43,21 +43,24 @@ type frameRig struct {
 	offers    atomic.Int32 // of compression, to the backend
 }
 
+// localFrames has the gateway answer pings itself, and turns compression off.
+const localFrames = "<kz:control.frames>local</kz:control.frames><kz:ws.compression>disabled</kz:ws.compression>"
+
 // onFramePaths runs test for the paths that match, or for all if match is nil.
-func onFramePaths(t *testing.T, v conf.DefaultsVersion, match func(framePath) bool, test func(*testing.T, *frameRig)) {
+func onFramePaths(t *testing.T, options string, match func(framePath) bool, test func(*testing.T, *frameRig)) {
 	for _, p := range framePaths {
 		if match == nil || match(p) {
 			t.Run(fmt.Sprintf("%+v", p), func(t *testing.T) {
 				t.Parallel()
-				test(t, newFrameRig(t, p, v))
+				test(t, newFrameRig(t, p, options))
 			})
 		}
 	}
 }
 
-func newFrameRig(t *testing.T, p framePath, v conf.DefaultsVersion) *frameRig {
+func newFrameRig(t *testing.T, p framePath, options string) *frameRig {
 	l := testkit.Must(net.Listen("tcp", "127.0.0.1:0"))
-	r := &frameRig{reloading: &reloading{t: t}, framePath: p, defaults: v, at: localAddr(t), back: l.Addr().String(), backends: make(chan *frameEnd, 4)}
+	r := &frameRig{reloading: &reloading{t: t}, framePath: p, options: options, at: localAddr(t), back: l.Addr().String(), backends: make(chan *frameEnd, 4)}
 	handle(t, l, r.acceptBackend)
 	r.Gateway = testkit.Must(New(r.config("", ""), Options{Logger: testLogger(t)}))
 	if err := r.Start(t.Context()); err != nil {
@@ -78,7 +81,7 @@ func (r *frameRig) config(properties, acceptOptions string) *conf.Config {
 	cfg, faults := check.Load(writeConfig(r.t, fmt.Sprintf(
 		"<service><name>app</name><accept>%[1]s://%[2]s/</accept><connect>%[1]s://%[3]s/</connect><type>%[4]s</type>"+
 			"<properties>%[5]s</properties><accept-options>%[6]s</accept-options></service>",
-		scheme, r.at, r.back, r.kind, properties, acceptOptions)), conf.Options{Defaults: r.defaults})
+		scheme, r.at, r.back, r.kind, r.options+properties, acceptOptions)), conf.Options{Kind: conf.KzfastFile})
 	if cfg == nil {
 		r.t.Fatal(faults)
 	}

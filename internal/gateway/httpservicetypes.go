@@ -57,11 +57,7 @@ func makeHTTPProxy(g *Gateway, s *service) error {
 	o.PingInterval, o.PingTimeout = p.PingInterval, p.PingTimeout
 	o.BufferBytes, o.BufferTotal, o.BufferUsage = p.RequestBuffer, g.cfg.Gateway.RequestBufferTotal, registry.Lookup[httpproxy.BufferUsage](g.scope, nil)
 	o.Upstream.State = registry.LookupFunc(g.scope, s.serviceState, upstream.NewState)
-	if limit := c.ConnectOptions.KeepaliveConnections; c.ConnectOptions.KeepaliveLimitSet {
-		o.KeepAliveConnections = limit
-	} else if !g.cfg.Gateway.IdleOnDemand {
-		o.KeepAlivePerAddress = limit
-	}
+	o.KeepAliveConnections = c.ConnectOptions.KeepaliveConnections
 	if !g.cfg.Own {
 		o.Name = "kaazing"
 	}
@@ -197,7 +193,7 @@ func makeDirectory(g *Gateway, s *service) error {
 	o := directory.Options{
 		Dir: p.Directory, Welcome: p.WelcomeFile, Fallback: p.Fallback, ErrorPages: p.ErrorPages, RevalidateHTML: p.RevalidateHTML,
 		Indexes: p.Indexes, FollowLinks: p.FollowLinks, DotFiles: p.ServeDotfiles, Ranges: p.Range,
-		ExactValidators: p.ExactValidators, Dates: registry.Lookup[directory.Dates](g.scope, nil),
+		ExactValidators: true, Dates: registry.Lookup[directory.Dates](g.scope, nil),
 		MIME: s.conf.MIME, DropQuery: !s.conf.AcceptOptions.KeepQuery, Precompressed: s.conf.AcceptOptions.HTTPCompression,
 		Logger: g.log.With("service", s.conf.Name), Unchecked: g.cfg.Inherited(), Secrets: builder{g}.secrets(),
 	}

@@ -120,7 +120,7 @@ func load(file string, o conf.Options) (*conf.Config, string) {
 // nothing.
 func faultsOf(file string, o conf.Options, err error) string {
 	var faults strings.Builder
-	if check.Report(&faults, nil, io.Discard, []string{file}, o, true, nil) {
+	if check.Report(&faults, io.Discard, []string{file}, o, true, nil) {
 		fmt.Fprintln(&faults, cmp.Or(err, errChangedWhileRead))
 	}
 	return faults.String()

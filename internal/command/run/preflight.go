@@ -70,16 +70,6 @@ func runPreflight(ctx context.Context, program string, o Options) (*dryrun.Plan,
 	return next, nil
 }
 
-// checkDefaults returns an error if the binary of next would interpret the configuration with other defaults than this
-// one does.
-func checkDefaults(next *dryrun.Plan, o Options) error {
-	if next.KnowsDefaults {
-		return nil
-	}
-	o.Reading.Files = maps.Clone(next.Config)
-	return check.Rollback(o.Config, o.Reading, next.Release)
-}
-
 // checkVariables returns an error if the new binary would ignore an environment variable that affects the running
 // gateway.
 func checkVariables(next *dryrun.Plan, o Options) error {

@@ -223,7 +223,7 @@ func (r *reloader) replace(ctx context.Context, g *gateway.Gateway, q request, v
 		r.try(next.Config)
 	}
 	if err == nil {
-		err = cmp.Or(g.CheckUpgrade(next), checkDefaults(next, r.options), checkVariables(next, r.options))
+		err = cmp.Or(g.CheckUpgrade(next), checkVariables(next, r.options))
 	}
 	if err == nil {
 		err = r.checkOlder(ctx, next)

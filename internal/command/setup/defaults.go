@@ -4,7 +4,7 @@ import "github.com/kzfast/kzfast/conf"
 
 // Versioned reports whether the generated configuration selects its defaults with kz:defaults. If not, it has to set
 // each recommended option explicitly.
-func (p *Plan) Versioned() bool { return p.Defaults >= conf.Defaults14 }
+func (p *Plan) Versioned() bool { return p.Defaults != conf.KaazingFile }
 
 // SetsForwarding reports whether the configuration sets the options for forwarding headers explicitly. With a reverse
 // tunnel it always does, because no version of the defaults covers that case.

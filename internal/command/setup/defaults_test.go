@@ -36,7 +36,7 @@ func TestVersionShortensTheFileAndKeepsItsMeaning(t *testing.T) {
 		{behind: "/api=http://b:3000/ /ws=ws://b:4000", files: t.TempDir(), front: "https://example.com/", proxies: "10.0.0.0/8"},
 	} {
 		old := a.load(t)
-		a.Defaults = conf.Defaults14
+		a.Defaults = conf.KzfastFile
 		now := a.load(t)
 		if got, want := meaning(now), meaning(old); got != want {
 			t.Errorf("%s: got\n%s\nwant\n%s", a.behind, got, want)
@@ -49,7 +49,7 @@ func TestVersionShortensTheFileAndKeepsItsMeaning(t *testing.T) {
 
 // Every request reaches an inner gateway through a proxy, the outer one. Its backend's redirects need the prefix all the same.
 func TestInnerGatewayMapsRedirectsWithEitherVersion(t *testing.T) {
-	for _, version := range []conf.DefaultsVersion{conf.Defaults13, conf.Defaults14} {
+	for _, version := range []conf.Kind{conf.KaazingFile, conf.KzfastFile} {
 		p, err := answers{behind: "http://b:3000/", front: "http://localhost:8000/app/", Plan: Plan{Firewall: true, Defaults: version}}.plan()
 		if err != nil {
 			t.Fatal(err)

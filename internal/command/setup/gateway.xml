@@ -1,7 +1,7 @@
 <?xml version="1.0" encoding="UTF-8"?>
 <!-- Made by 'kzfast new'. After a change: 'kzfast check' this file, then 'kzfast reload'; WebSockets stay open (exceptions: zero-downtime.md).
      The pages named below are in https://github.com/kzfast/kzfast/tree/main/docs; reference/configuration.md lists all settings. -->
-<gateway-config xmlns:kz="urn:kzfast:config:1"{{if .Versioned}} kz:defaults="{{.Defaults}}"{{end}}>
+<gateway-config xmlns:kz="urn:kzfast:config:1"{{if .Versioned}} kz:defaults="1.5"{{end}}>
 {{- if .Clustered}}
 
   <properties>

@@ -36,7 +36,7 @@ type Plan struct {
 	// defaults.
 	KeepForwarded bool
 	// Defaults is the version of the default settings that the configuration selects with kz:defaults.
-	Defaults conf.DefaultsVersion
+	Defaults conf.Kind
 	// Portable omits the options that release 1.3.0 would reject, unless the configuration sets kz:defaults.
 	Portable bool
 	// Reachable enables kz:addresses for members that have DNS names. It is optional so that commands that predate that

@@ -85,7 +85,7 @@ func TestFirstExamplesOfTheGuidesSuitAnOrdinaryApp(t *testing.T) {
 		}
 		_, rest, _ := strings.Cut(string(text), "<service>\n")
 		service, _, _ := strings.Cut(rest, "</service>")
-		cfg, faults := conf.Parse(page, []byte("<gateway-config><service>"+service+"</service></gateway-config>"), conf.Options{Defaults: conf.LatestDefaults})
+		cfg, faults := conf.Parse(page, []byte("<gateway-config><service>"+service+"</service></gateway-config>"), conf.Options{Kind: conf.KzfastFile})
 		if cfg == nil {
 			t.Fatal(faults)
 		}

@@ -33,7 +33,7 @@ const (
 // only by default. A note has the form of those of [conf.Config.Notes].
 func FindBypasses(cfg *conf.Config) []string {
 	table := newRouteTable(cfg)
-	return append(newSearch(cfg, table).run(), findDotfiles(cfg, table)...)
+	return newSearch(cfg, table).run()
 }
 
 // A search compares the accept URIs that lead to the same target. It indexes routes and protections by location, and

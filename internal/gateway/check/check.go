@@ -31,12 +31,11 @@ func Load(file string, o conf.Options) (*conf.Config, conf.Diagnostics) {
 // error, and the balancers' names are looked up as well. Name servers may be
 // asked, each name of a file once.
 func Files(files []string, o conf.Options, here bool) conf.Diagnostics {
-	return checkFiles(files, o, here, nil, nil, io.Discard)
+	return checkFiles(files, o, here, nil, io.Discard)
 }
 
-// checkFiles is [Files], and writes to changes what o.Defaults change in each valid file, and to notes its notes.
-// build may be nil.
-func checkFiles(files []string, o conf.Options, here bool, build Builder, changes, notes io.Writer) conf.Diagnostics {
+// checkFiles is [Files], and writes the notes of each valid file to notes. build may be nil.
+func checkFiles(files []string, o conf.Options, here bool, build Builder, notes io.Writer) conf.Diagnostics {
 	most, names := conf.Warning, conf.Resolver(nil)
 	if here {
 		most, names = conf.Error, conf.SystemResolver{}
@@ -63,9 +62,6 @@ func checkFiles(files []string, o conf.Options, here bool, build Builder, change
 			}
 			for _, note := range append(Notes(cfg), cfg.Hints()...) {
 				_, _ = fmt.Fprintln(notes, "note:", note)
-			}
-			if changes != nil {
-				reportDefaults(changes, f, cfg, o)
 			}
 		}
 	}
@@ -95,11 +91,10 @@ func Failure(found conf.Diagnostics) error {
 	return errors.New(strings.TrimSpace(found.Distinct().String()))
 }
 
-// Report writes what [Files] finds, and a summary. It reports whether there is no error. If changes is not nil,
-// it gets the options whose values o.Defaults change. notes gets [Notes] and hints. Unless build is nil,
-// it is tried on each file without errors.
-func Report(out, changes, notes io.Writer, files []string, o conf.Options, here bool, build Builder) bool {
-	faults := checkFiles(files, o, here, build, changes, notes)
+// Report writes what [Files] finds, and a summary. It reports whether there is no error.
+// notes gets [Notes] and hints. Unless build is nil, it is tried on each file without errors.
+func Report(out, notes io.Writer, files []string, o conf.Options, here bool, build Builder) bool {
+	faults := checkFiles(files, o, here, build, notes)
 	fmt.Fprint(out, faults)
 	errs, warnings := len(faults.Errors()), len(faults.Warnings())
 	fmt.Fprintf(out, "%d file(s): %d error(s), %d warning(s)", len(files), errs, warnings)

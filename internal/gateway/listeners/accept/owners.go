@@ -35,7 +35,7 @@ func OwnershipOf(r *front.Route, c *conf.Service, a *conf.Accept, earlier []*fro
 	}
 	o.Restricts = r.NeedsLogin() || limits != nil || len(service.CrossSite) > 0 || r.MaxBody > 0 || r.RefusalStatus != 0
 	switch p := service.HTTPProxy; {
-	case p == nil, c.Site != nil && p.SeparatesWebSockets(): // a proxy service replaces both forwarding headers
+	case p == nil: // a proxy service replaces both forwarding headers
 	case p.UseForwarded != mode.Inject && len(c.AcceptOptions.TrustedProxies) == 0:
 		o.PassedHosts = r.Request.PassedHosts(headers.Hosts{Any: true})
 	default:
