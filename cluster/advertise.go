@@ -65,7 +65,16 @@ func (o *Options) LostAddress() netip.Addr {
 }
 
 // seedAddrs returns the addresses of the seeds that resolve in time, and the multicast group.
-func (o *Options) seedAddrs() (list []netip.AddrPort) {
+func (o *Options) seedAddrs() []netip.AddrPort {
+	list := slices.Concat(o.resolveSeeds()...)
+	if o.Multicast.IsValid() {
+		list = append(list, o.Multicast)
+	}
+	return list
+}
+
+// resolveSeeds returns the addresses of each seed, as far as it resolves in time.
+func (o *Options) resolveSeeds() [][]netip.AddrPort {
 	ctx, cancel := context.WithTimeout(context.Background(), findTimeout)
 	defer cancel()
 	lookup := o.lookup
@@ -83,11 +92,7 @@ func (o *Options) seedAddrs() (list []netip.AddrPort) {
 		}
 	}
 	lookups.Wait()
-	list = slices.Concat(found...)
-	if o.Multicast.IsValid() {
-		list = append(list, o.Multicast)
-	}
-	return list
+	return found
 }
 
 // commonSource returns the most common source address of the routes to others, or zero. It prefers any address to a

@@ -5,6 +5,8 @@ import (
 	"io"
 	"net"
 	"net/netip"
+	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -18,8 +20,14 @@ func TestAllowlist(t *testing.T) {
 	at := netip.MustParseAddrPort
 	names := seed{"members.test", 7}
 	begun := time.Now()
-	l := newAllowlist([]seed{{"203.0.113.1", 7}, {"::ffff:203.0.113.2", 7}, names}, func(a netip.AddrPort) bool { return a == at("203.0.113.9:7") }, nil)
-	l.set(names, []netip.AddrPort{at("203.0.113.3:7"), at("203.0.113.9:7")}, begun)
+	here := func() ([]net.Addr, error) {
+		return []net.Addr{
+			&net.IPNet{IP: net.IPv4(127, 0, 0, 1), Mask: net.CIDRMask(8, 32)},
+			&net.IPNet{IP: net.IPv4(203, 0, 113, 9), Mask: net.CIDRMask(24, 32)},
+		}, nil
+	}
+	l := newAllowlist([]seed{{"203.0.113.1", 7}, {"::ffff:203.0.113.2", 7}, names}, &Options{interfaceAddrs: here})
+	l.set(names, []netip.AddrPort{at("203.0.113.3:7")}, begun)
 	want := func(when string, addr string, yes bool) {
 		t.Helper()
 		if a := at(addr); l.allows(a) != yes || l.allowsHost(a.Addr()) != yes {
@@ -30,14 +38,15 @@ func TestAllowlist(t *testing.T) {
 		want("at first", a, true)
 	}
 	want("at first", "203.0.113.4:7", false)
-	want("our own address", "203.0.113.9:7", false)
+	want("this host", "203.0.113.9:8", true)
+	want("this host", "127.0.0.5:8", true)
 	if l.allows(at("203.0.113.1:8")) {
 		t.Error("another port of an allowed host is allowed")
 	}
 
 	l.set(names, nil, begun.Add(time.Hour))
 	want("the name server gives nothing", "203.0.113.3:7", true)
-	after := newAllowlist([]seed{names}, l.isSelf, &Past{Named: l.snapshot()})
+	after := newAllowlist([]seed{names}, &Options{interfaceAddrs: here, Before: &Past{Named: l.snapshot()}})
 	if !after.allows(at("203.0.113.3:7")) || after.allows(at("203.0.113.1:7")) {
 		t.Errorf("a reload makes %v of %v", after.snapshot(), l.snapshot())
 	}
@@ -48,12 +57,39 @@ func TestAllowlist(t *testing.T) {
 	want("it gives only the other one for long", "203.0.113.4:7", true)
 }
 
-// named makes a member that takes only the named ones.
+// named makes a member that takes only the named ones. It treats loopback addresses as other hosts.
 func named(addrs ...string) func(*Options) {
-	return func(o *Options) { o.OnlySeeds, o.Seeds = true, addrs }
+	return func(o *Options) {
+		o.OnlySeeds, o.Seeds = true, addrs
+		o.interfaceAddrs = func() ([]net.Addr, error) { return nil, nil }
+	}
 }
 
-// A stranger who reaches the port hears nothing, and is reported when it belongs to a cluster of this name.
+func TestExcluded(t *testing.T) {
+	present := []KeptMember{{Name: "10.0.0.2:7", Online: true}, {Name: "10.0.0.3:7", Online: true}, {Name: "10.0.0.4:7"}}
+	for name, c := range map[string]struct {
+		change func(*Options)
+		want   []string
+	}{
+		"all are listed":        {named("10.0.0.2:7", "10.0.0.3:7"), nil},
+		"one is not listed":     {named("10.0.0.2:7"), []string{"tcp://10.0.0.3:7"}},
+		"a name covers it":      {named("10.0.0.2:7", "three.test:7"), nil},
+		"a name of other ports": {named("10.0.0.2:7", "three.test:8"), []string{"tcp://10.0.0.3:7"}},
+		"anyone may join":       {func(*Options) {}, nil},
+		"a key":                 {func(o *Options) { o.OnlySeeds, o.Keys = true, [][]byte{make([]byte, 16)} }, nil},
+	} {
+		o := Options{Name: "c", Bind: netip.MustParseAddrPort("10.0.0.1:7"), Before: &Past{Others: present}}
+		o.lookup = func(context.Context, string, string) ([]netip.Addr, error) {
+			return []netip.Addr{netip.MustParseAddr("10.0.0.3")}, nil
+		}
+		c.change(&o)
+		if got := o.Excluded(); !slices.Equal(got, c.want) {
+			t.Errorf("%s: %v are excluded, want %v", name, got, c.want)
+		}
+	}
+}
+
+// A stranger who reaches the port hears nothing. One from a cluster of this name is reported, and told why.
 func TestStrangerAtThePort(t *testing.T) {
 	t.Parallel()
 	first, second := freeport.At(t, "127.0.0.4"), freeport.At(t, "127.0.0.5")
@@ -90,7 +126,8 @@ func TestStrangerAtThePort(t *testing.T) {
 		t.Errorf("reported: %+v", e)
 	}
 	c := begin(t, "127.0.0.7:0", seeded(a, b))
-	c.await(t, "it hears why", func(e Event) bool { return e.Kind == NotJoined && e.Reason != "" })
+	c.await(t, "it hears why", func(e Event) bool { return e.Kind == NotJoined && strings.Contains(e.Reason, AdmissionRemedy) })
+	testkit.Eventually(t, "it knows who excludes it", func() bool { return slices.Equal(c.ExcludedBy(), []string{a.Self().ID, b.Self().ID}) })
 	if !members(2, a, b)() || !members(1, c)() {
 		t.Errorf("members: %v, %v, %v", a.Members(), b.Members(), c.Members())
 	}

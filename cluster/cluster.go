@@ -138,7 +138,7 @@ func newCluster(o Options, seeds []seed) *Cluster {
 	c.relays.init("ha-relay-1", &o)
 	c.backendRelays.init("ha-backend-relay-1", &o)
 	if o.OnlySeeds {
-		c.allowed = newAllowlist(seeds, c.o.own, o.Before)
+		c.allowed = newAllowlist(seeds, &o)
 	}
 	c.heal.own, c.heal.join, c.heal.find, c.heal.log, c.heal.told = o.own, c.pushPull, o.lookup, o.Logger, &c.told
 	c.heal.allowed, c.heal.bound, c.heal.check = c.allowed, o.Bind.Addr(), c.checkPort
@@ -264,7 +264,7 @@ func (c *Cluster) Self() Member {
 func (c *Cluster) Members() []Member { return *c.members.Load() }
 
 // Open reports whether strangers can join: there is no key, and not only this
-// machine reaches the member. With [Options].OnlySeeds they need the address of a seed.
+// machine reaches the member. With [Options].OnlySeeds they need the address of a seed, or of this host.
 func (c *Cluster) Open() bool { return len(c.o.Keys) == 0 && !c.o.private() }
 
 // Found reports whether the member at addr has been linked from or to that very

@@ -110,8 +110,16 @@ func (f *firewall) filterStreams() {
 	}
 }
 
-// reject closes a stream from an unlisted host without replying. If the stream starts with this cluster's label, it
-// probably comes from a member that is missing from the list, which is reported.
+// textUnlisted tells an unlisted member why it cannot join. Other releases look for these words.
+const textUnlisted = "the member has no cluster key, and no <connect> there lists this host"
+
+// unlistedReply returns textUnlisted as an error message of memberlist: a msgpack map with one string.
+func unlistedReply() []byte {
+	return append([]byte{kindError, 0x81, 0xa5, 'E', 'r', 'r', 'o', 'r', 0xda, 0, byte(len(textUnlisted))}, textUnlisted...)
+}
+
+// reject closes a stream from an unlisted host. If the stream starts with this cluster's label, it probably comes from a
+// member that is missing from the list, which is reported and told so. Other streams get no reply.
 func (f *firewall) reject(c net.Conn) {
 	select {
 	case f.strangers <- struct{}{}:
@@ -123,14 +131,18 @@ func (f *firewall) reject(c net.Conn) {
 		defer func() { <-f.strangers }()
 		defer c.Close()
 		defer context.AfterFunc(f.ctx, func() { c.Close() })()
-		c.SetReadDeadline(time.Now().Add(peekTimeout))
+		c.SetDeadline(time.Now().Add(peekTimeout))
 		head := make([]byte, 2+255)
 		if _, err := io.ReadFull(c, head[:2]); err != nil || head[0] != kindLabel {
 			return
 		}
 		head = head[:2+int(head[1])]
-		if _, err := io.ReadFull(c, head[2:]); err == nil && string(head[2:]) == f.label {
-			f.onStranger(hostOf(c.RemoteAddr()))
+		if _, err := io.ReadFull(c, head[2:]); err != nil || string(head[2:]) != f.label {
+			return
+		}
+		f.onStranger(hostOf(c.RemoteAddr()))
+		if _, err := c.Write(unlistedReply()); err == nil {
+			_, _ = io.CopyN(io.Discard, c, maxStreamBytes) // closing with unread data would reset the stream, and lose the reply
 		}
 	})
 }

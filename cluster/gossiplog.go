@@ -46,18 +46,21 @@ const (
 	noAnswer     result = "timeout"
 	otherCluster result = "label"
 	otherKey     result = "key"
+	unlisted     result = "unlisted"
 	otherFault   result = "other"
 )
 
 // refused reports whether a member answered and did not want us, or we not it: that
 // does not mend itself.
-func (r result) refused() bool { return r == otherCluster || r == otherKey }
+func (r result) refused() bool { return r == otherCluster || r == otherKey || r == unlisted }
 
 // explain turns what memberlist gives for a failed join into words an operator
 // can act on.
 func explain(err error) (text string, why result) {
 	s := err.Error()
 	switch {
+	case strings.Contains(s, textUnlisted):
+		return textUnlisted + "; " + AdmissionRemedy, unlisted
 	case strings.Contains(s, textWrongKey):
 		return "the member uses a cluster key we do not have", otherKey
 	case strings.Contains(s, textNoKey):

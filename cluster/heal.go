@@ -150,6 +150,7 @@ func (h *healer) look(now time.Time) {
 	default:
 		h.lookAt = now.Add(jitter(lookEvery))
 	}
+	h.allowed.refreshLocal()
 	for _, s := range h.seeds {
 		if a, err := netip.ParseAddr(s.host); err == nil {
 			h.named(netip.AddrPortFrom(a.Unmap(), s.port), false)
@@ -158,6 +159,13 @@ func (h *healer) look(now time.Time) {
 		h.looking++
 		h.wg.Go(func() { h.resolve(s); h.looked() })
 	}
+}
+
+// lookNow makes the seeds due for a lookup.
+func (h *healer) lookNow() {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.lookAt = time.Now()
 }
 
 func (h *healer) resolve(s seed) {
@@ -207,6 +215,9 @@ func (h *healer) up(a netip.AddrPort) {
 	h.meet()
 	c := h.candidate(a)
 	c.heard, c.member, c.fails, c.seen, c.joinFailed = false, true, 0, time.Now(), false
+	if c.latest == unlisted {
+		c.latest = joined
+	}
 }
 
 // meet ends the wait for a first member. The caller holds mu.
@@ -284,7 +295,7 @@ func (h *healer) conclude(c *candidate, source string, err error) {
 	if end == joined || h.ctx.Err() != nil {
 		return
 	}
-	if h.told.First("join "+nameOf(c.addr), time.Now()) {
+	if h.told.First("join "+nameOf(c.addr)+" "+string(end), time.Now()) {
 		level := slog.LevelInfo
 		if end.refused() {
 			level = slog.LevelWarn

@@ -40,7 +40,8 @@ func (h *healer) isAlias(a netip.AddrPort) bool {
 type JoinState struct {
 	Met       bool // a member has been at the address at some time
 	OtherKey  bool // the latest attempt has failed because of the cluster key
-	OtherName bool // the latest attempt has failed because of the cluster name or an allow list
+	OtherName bool // the latest attempt has failed because of the cluster name, or the allow list of release 1.9.0
+	Unlisted  bool // the latest attempt has failed because the other member does not list this one
 }
 
 // JoinState returns the results of the attempts to join at a.
@@ -50,8 +51,22 @@ func (c *Cluster) JoinState(a netip.AddrPort) JoinState {
 	defer c.heal.mu.Unlock()
 	if k := c.heal.known[a]; k != nil {
 		s.Met, s.OtherKey, s.OtherName = s.Met || k.member || !k.met.IsZero(), k.latest == otherKey, k.latest == otherCluster
+		s.Unlisted = k.latest == unlisted
 	}
 	return s
+}
+
+// ExcludedBy returns the IDs of the members that refuse this one because their allow list lacks it, in order.
+func (c *Cluster) ExcludedBy() (ids []string) {
+	c.heal.mu.Lock()
+	defer c.heal.mu.Unlock()
+	for a, k := range c.heal.known {
+		if k.latest == unlisted && !c.heal.online[a] {
+			ids = append(ids, idOf(nameOf(a)))
+		}
+	}
+	slices.Sort(ids)
+	return ids
 }
 
 // HasNeverMet reports whether hostPort, one of [Options].Seeds, has never resolved, or has an address at which no

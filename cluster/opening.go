@@ -29,6 +29,7 @@ const (
 	kindEncrypted  = 10
 	kindNack       = 11
 	kindChecksum   = 12
+	kindError      = 13
 	kindLabel      = 244
 
 	maxOpening = 512     // bytes until the length is known

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"log/slog"
+	"net"
 	"net/netip"
 	"strings"
 	"time"
@@ -26,7 +27,7 @@ type Options struct {
 	// One live member suffices.
 	Seeds []string
 
-	// OnlySeeds takes no members but those at addresses of Seeds. It is for members that
+	// OnlySeeds takes no members but those on this host or at addresses of Seeds. It is for members that
 	// strangers can reach, and does nothing when there are Keys.
 	OnlySeeds bool
 
@@ -66,6 +67,8 @@ type Options struct {
 	lookup   lookup        // nil = the system's
 	now      time.Time     // process start; zero = now
 	instance uint64        // 0 = random
+
+	interfaceAddrs func() ([]net.Addr, error) // nil = the system's
 }
 
 // complete checks the options and fills in defaults.
@@ -111,6 +114,9 @@ func (o *Options) complete() ([]seed, error) {
 	}
 	if o.lookup == nil {
 		o.lookup = systemLookup
+	}
+	if o.interfaceAddrs == nil {
+		o.interfaceAddrs = net.InterfaceAddrs
 	}
 	if o.now.IsZero() {
 		o.now = time.Now()

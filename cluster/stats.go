@@ -7,7 +7,7 @@ import "github.com/kzfast/kzfast/internal/util/latency"
 type Stats struct {
 	Events  map[string]uint64    // join, leave, fail, restart, update, conflict
 	Updates map[[2]string]uint64 // records received: direct, meta, pushpull; applied, stale, conflict
-	Joins   map[[2]string]uint64 // seed, dns, beacon, rejoin; ok, refused, timeout, label, key, other
+	Joins   map[[2]string]uint64 // seed, dns, beacon, rejoin; ok, refused, timeout, label, key, unlisted, other
 	Beacons map[[2]string]uint64 // in, out; ok, foreign, bad_mac, bad_version, own, malformed
 
 	UDPIn, UDPOut, TCPIn, TCPOut Traffic

@@ -194,6 +194,11 @@ const maxListings = 16
 
 func (g *Gateway) joinCluster(ctx context.Context) error {
 	var restore func()
+	if g.before != nil && g.opts.RollbackReason == "" { // After a rollback, there is no other process to return to.
+		if err := g.members.CheckSplit(); err != nil {
+			return err
+		}
+	}
 	if g.before != nil {
 		g.management.Changes.Lock() // finishUpgrade unlocks it, once the state that operators have set is restored.
 		g.restore(beforeClients)

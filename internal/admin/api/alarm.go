@@ -36,7 +36,7 @@ const MemberMissing = "member_missing"
 var ownAlarms = map[string]bool{
 	"certificate_expires": true, "certificate_refused": true, "files_scarce": true, "memory_scarce": true, "handshakes_fail": true, "gossip_slow": true,
 	"member_left_out": true, "ports_scarce": true, "tls_overloaded": true, "reload_failed": true, "back_end_relayed": true, "certificate_missing": true,
-	"clients_relayed": true, "back_end_overloaded": true, "resource_missing": true,
+	"clients_relayed": true, "back_end_overloaded": true, "resource_missing": true, "member_not_admitted": true,
 }
 
 // An Identity tells alarms apart. What several members see is one alarm: then the member

@@ -166,7 +166,7 @@ var (
 	ClusterConvergence     = histogram(Delays, "cluster_convergence_seconds", "Propagation delay of records, including clock skew.")
 	ClusterMessages        = counter("cluster_messages_total", "Packets and streams between members.", "proto", "dir")
 	ClusterBytes           = counter("cluster_bytes_total", "Bytes between members.", "proto", "dir")
-	ClusterJoins           = counter("cluster_joins_total", "Join attempts. source: seed, dns, beacon, rejoin; result: ok, refused, timeout, label, key, other.", "source", "result")
+	ClusterJoins           = counter("cluster_joins_total", "Join attempts. source: seed, dns, beacon, rejoin; result: ok, refused, timeout, label, key, unlisted, other.", "source", "result")
 	ClusterBeacons         = counter("cluster_beacons_total", "Multicast announcements. result: ok, foreign, bad_mac, bad_version, own, malformed.", "dir", "result")
 	ClusterQueueDepth      = gauge("cluster_queue_depth", "Gossip messages queued for sending.")
 	ClusterLinkUp          = gauge("cluster_mesh_link_up", "Whether the TCP link to a peer is established.", "peer")

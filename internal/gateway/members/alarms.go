@@ -54,26 +54,6 @@ func (m *Members) unreachedRemedy(id string) string {
 		"or set <kz:balancer.mode> to relay, which never redirects"
 }
 
-// LeftOut returns a single alarm for all members that the allow list excludes.
-func (m *Members) LeftOut(now time.Time) []api.Trouble {
-	var ids []string
-	for _, o := range m.leftOut.active(now) {
-		ids = append(ids, o.ID)
-	}
-	ids = slices.DeleteFunc(ids, func(id string) bool { // drop a bare host that is also listed with a port
-		return slices.ContainsFunc(ids, func(other string) bool { return strings.HasPrefix(other, id+":") })
-	})
-	if len(ids) == 0 {
-		return nil
-	}
-	return []api.Trouble{{Alarm: api.Alarm{
-		Name: "member_left_out", Severity: api.Warning,
-		Text: fmt.Sprintf("refused as cluster members: %s; there is no cluster key, and no <connect> of %s lists them", strings.Join(ids, ", "), m.ID),
-		Remedy: "if they are yours, run 'kzfast keys --make FILE' and set FILE as <kz:key-file> on every member, " +
-			"or list all other members in each member's <connect>tcp://host:port</connect>",
-	}}}
-}
-
 const releaseRemedy = "run the same release on all members, or two consecutive releases (docs/zero-downtime.md)"
 
 // releaseAlarms returns an alarm for each member with an incompatible release, and for each online member to which this

@@ -77,6 +77,8 @@ func (m Discovery) diagnoseSeed(u conf.URI, a netip.AddrPort) api.Finding {
 	switch state := m.Joined.JoinState(a); {
 	case state.OtherKey:
 		return report.Finding(api.Critical, sameKey, "the gateway at %s has a different cluster key, or only one side has a key", u)
+	case state.Unlisted:
+		return report.Finding(api.Critical, cluster.AdmissionRemedy, "the gateway at %s has no cluster key, and its <connect> does not list this member", u)
 	case state.OtherName && len(m.joining.Keys) > 0:
 		return report.Finding(api.Critical, sameName, "the gateway at %s has a different cluster name", u)
 	case state.OtherName:

@@ -219,6 +219,7 @@ func (m *Members) onEvent(e cluster.Event) {
 func (m *Members) online(e cluster.Event) {
 	id := e.Member.ID
 	m.incompatible.forget(id)
+	m.leftOut.forget(id)
 	before := m.others[id]
 	restarted := before != nil && before.instance != 0 && before.instance != e.Member.Instance
 	o := m.other(id)

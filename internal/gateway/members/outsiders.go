@@ -39,11 +39,11 @@ func (s *outsiders) record(e cluster.Event) {
 	}
 }
 
-// forget removes a member that has joined.
+// forget removes a member that has joined, and its host if that was recorded without a port.
 func (s *outsiders) forget(id string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	delete(s.list, id)
+	maps.DeleteFunc(s.list, func(other string, _ outsider) bool { return other == id || strings.HasPrefix(id, other+":") })
 }
 
 // active returns the outsiders that have not expired, sorted by id.
