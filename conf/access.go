@@ -17,8 +17,9 @@ func (l *loader) resolveAccess(n *node, s *Service) {
 	switch {
 	case s.Tolerated != "" && l.realm(s.RealmName) != nil:
 		s.RequireRoles = roles // of management.jmx: see findOperators
-	case s.RealmName == "" && len(roles) > 0:
-		l.warnf(n.pos, "KZ-10", "%s: roles without a <realm-name> have no effect, the service is open; add the realm or remove the constraint", l.service(n))
+	case n.one("realm-name") == nil && constrained && s.Type != managementSNMP: // which is not started then
+		l.errorf(constraintsOf(n)[0].pos, "KZ-10", "%s: <%s> without a <realm-name> protects nothing, because nobody is asked to log in; add <realm-name> with one of the defined realms (%s), or remove the constraint",
+			l.service(n), constraintsOf(n)[0].name, l.realmNames())
 	case s.RealmName == "":
 	case l.realm(s.RealmName) == nil:
 		l.errorf(n.one("realm-name").pos, "S-6", "%s: realm %q is not defined; defined realms: %s", l.service(n), shown(s.RealmName), l.realmNames())
@@ -28,11 +29,15 @@ func (l *loader) resolveAccess(n *node, s *Service) {
 	default:
 		s.Protected, s.Realm, s.RequireRoles = true, l.realm(s.RealmName), roles
 		s.ProtectedAt = n.one("realm-name").pos
-		if c := slices.Concat(n.all("authorization-constraint"), n.all("auth-constraint")); len(c) > 0 {
+		if c := constraintsOf(n); len(c) > 0 {
 			s.ProtectedAt = c[0].pos
 		}
 	}
 	l.resolveOrigins(n, s)
+}
+
+func constraintsOf(n *node) []*node {
+	return slices.Concat(n.all("authorization-constraint"), n.all("auth-constraint"))
 }
 
 // holdsCommandCenter reports whether a service is the directory of the Command Center.
@@ -62,7 +67,7 @@ func (l *loader) realmNames() string {
 // with constrained set means any valid user.
 func (l *loader) roles(n *node) (roles []string, constrained bool) {
 	wildcard := false
-	for _, c := range slices.Concat(n.all("authorization-constraint"), n.all("auth-constraint")) {
+	for _, c := range constraintsOf(n) {
 		constrained = true
 		if len(c.children) == 0 {
 			l.errorf(c.pos, "E-3", "%s: <%s> is empty; add <require-role> or <require-valid-user>", l.service(n), c.name)

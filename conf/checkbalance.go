@@ -40,6 +40,9 @@ func (l *loader) checkBalance() {
 		}
 	}
 	for s, a := range l.cfg.Accepts {
+		for _, behind := range l.cfg.balanced[a.URI] {
+			l.checkBalancerRules(s, a, behind, l.balancePos(behind, a.URI))
+		}
 		switch {
 		case s.Type != "balancer" || balanced[a.URI] != nil || l.unsure:
 		case l.ns.balancesApart():

@@ -21,15 +21,6 @@ func (r *Realm) certificates() (used, needed bool) {
 	return used, needed
 }
 
-// byCertificate reports whether clients of s may log in by certificate.
-func (s *Service) byCertificate() bool {
-	if !s.Protected {
-		return false
-	}
-	used, _ := s.Realm.certificates()
-	return used
-}
-
 // asks reports whether clients of an accept are asked for a certificate.
 func (s *Service) asks(a *Accept) bool {
 	return a.Asks || a.TLS && s.AcceptOptions.TLS.RequestsCertificate()

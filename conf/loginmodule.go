@@ -138,6 +138,9 @@ func (l *loader) resolveServer(n *node, m *LoginModule, server string, schemes .
 			l.errorf(s.pos(server), "E-4", "<%s> %q is not a server URL; example: %s://login.example.com/path", server, shown(text), schemes[0])
 			continue
 		}
+		if parts := strings.Split(u.RawQuery, "?"); m.Type == "ldap" && len(parts) > 2 && parts[2] != "" { // attributes?scope?filter (RFC 4516)
+			l.errorf(s.pos(server), "KZ-10", "<%s> %q has a filter, which protects nothing there; end the URL with the base DN, and write the filter in <userFilter>", server, shown(text))
+		}
 		m.TLS = m.TLS || u.Scheme == "https" || u.Scheme == "ldaps"
 	}
 }

@@ -134,13 +134,14 @@ func TestEveryOptionLoads(t *testing.T) {
 		if reverseOnly(e.in, e.canonical()) {
 			continue // alone they have no effect: see reverse_test.go and testdata/*reverse*
 		}
+		if e.Name == "kz:connect.fingerprint" || e.Name == "kz:client.ca-file" {
+			continue // without TLS they are errors: see protections_test.go
+		}
 		switch {
 		case e.Type == Enum:
 			value = e.Values[0]
 		case e.Default != "":
 			value = e.Default
-		case e.Name == "kz:connect.fingerprint":
-			value = strings.Repeat("ab", 32)
 		case e.canonical() == "ssl.protocols":
 			value = "TLSv1.3"
 		}

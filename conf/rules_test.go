@@ -96,7 +96,7 @@ func Rules() map[string]string {
 		"KZ-7":  "URI written twice",
 		"KZ-8":  "property set twice",
 		"KZ-9":  "form of an older namespace",
-		"KZ-10": "realm or roles without force",
+		"KZ-10": "protection without force",
 		"KZ-11": "authentication that is not supported",
 		"KZ-12": "user file entry that looks wrong",
 		"KZ-13": "cluster without connect",

@@ -100,12 +100,18 @@ func (l *loader) resolveServices() {
 			if ws := l.webSocketsOf(n, s); ws != nil {
 				l.cfg.Services = append(l.cfg.Services, ws)
 			}
+			l.checkOffloadedTLS(n, s)
+			l.checkProtections(n, s)
 			l.checkScopes(n, s)
 			l.checkResumption(n, s)
 		} else {
 			l.unsure = true
 		}
 	}
+	if l.defaults != nil {
+		l.checkProtections(l.defaults, l.cfg.Services...)
+	}
+	l.checkUnread(l.root)
 }
 
 // checkType is X-4, S-5 and the tolerated types of §12. It gives nil when the

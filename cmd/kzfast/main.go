@@ -131,6 +131,7 @@ func socketOf(file string) (string, error) {
 		return "", err
 	}
 	o, _ := new(configFlags).options() // a bad version does not move the socket
+	o.FilelessVariables = nil          // nor does this command's environment
 	if cfg, _ := conf.Load(file, o); cfg != nil {
 		return cmp.Or(cfg.Gateway.Operators.Socket, access.SocketPath(cfg.File)), nil
 	}

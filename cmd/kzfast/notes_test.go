@@ -145,7 +145,8 @@ func TestNotesNameAURLThatGetsThrough(t *testing.T) {
 	const (
 		web, ws   = "http://127.0.0.1:{port}", "ws://127.0.0.1:{port}"
 		bound     = "<accept-options><tcp.bind>127.0.0.1:{port}</tcp.bind></accept-options>"
-		echo      = "<accept>" + ws + "/echo</accept><balance>ws://localhost:{port}/echo</balance><type>echo</type>"
+		echo      = "<accept>" + ws + "/echo</accept><balance>ws://127.0.0.1:{other}/echo</balance><type>echo</type>"
+		relays    = "<properties><kz:balancer.mode>relay</kz:balancer.mode></properties>"
 		balanced  = "<accept>" + web + "/</accept><connect>http://{app}/</connect><balance>http://localhost:{port}/</balance><type>http.proxy</type>"
 		mutualTLS = "<accept-options><ssl.verify-client>required</ssl.verify-client></accept-options>"
 	)
@@ -156,11 +157,11 @@ func TestNotesNameAURLThatGetsThrough(t *testing.T) {
 		open     string // the URL in the note; "" for no note
 		closed   string // the control
 	}{
-		{"realm on the balancer alone", []string{balancerXML("ws://localhost:{port}/echo", needsRealm), echo}, ws + "/echo", "ws://localhost:{port}/echo"},
-		{"forward authentication on the balancer alone", []string{balancerXML("ws://localhost:{port}/echo", needsSSO), echo}, ws + "/echo", "ws://localhost:{port}/echo"},
-		{"networks on the balancer alone", []string{balancerXML("ws://localhost:{port}/echo", needsNetwork), echo}, ws + "/echo", "ws://localhost:{port}/echo"},
+		{"realm on a relaying balancer alone", []string{balancerXML("ws://127.0.0.1:{other}/echo", relays+needsRealm), echo}, ws + "/echo", "ws://127.0.0.1:{other}/echo"},
+		{"forward authentication on a relaying balancer alone", []string{balancerXML("ws://127.0.0.1:{other}/echo", relays+needsSSO), echo}, ws + "/echo", "ws://127.0.0.1:{other}/echo"},
+		{"networks on a relaying balancer alone", []string{balancerXML("ws://127.0.0.1:{other}/echo", relays+needsNetwork), echo}, ws + "/echo", "ws://127.0.0.1:{other}/echo"},
 		{"403 at the balancer's host alone", []string{balancerXML("http://localhost:{port}/", ""), forbiddenXML("http://localhost:{port}/admin/"), balanced}, web + "/admin/", "http://localhost:{port}/admin/"},
-		{"realm on both", []string{balancerXML("ws://localhost:{port}/echo", needsRealm), echo + needsRealm}, "", ws + "/echo"},
+		{"realm on both", []string{balancerXML("ws://127.0.0.1:{other}/echo", needsRealm), echo + needsRealm}, "", ws + "/echo"},
 
 		{"prefix above a realm", []string{api, admin}, web + "/api/admin/", web + "/admin/"},
 		{"prefix above forward authentication", []string{api, httpProxyXML(web+"/admin/", "/admin/", needsSSO)}, web + "/api/admin/", web + "/admin/"},
@@ -231,37 +232,37 @@ func TestReloadAndUpgradeLogNotes(t *testing.T) {
 	p.waitFor("/api/admin/ bypasses")
 }
 
-func TestIgnoredVariableGetsANote(t *testing.T) {
+func TestLoginVariableBesideAFile(t *testing.T) {
 	testkit.Slow(t)
 	t.Parallel()
 	const (
 		web  = "http://127.0.0.1:{port}"
-		note = "KZFAST_FORWARD_AUTH is ignored"
 		read = "<accept-options><kz:forward.auth>${KZFAST_FORWARD_AUTH}</kz:forward.auth></accept-options>"
 	)
 	for _, c := range []struct {
 		name, env, args, options string
-		ignored                  bool
+		starts                   bool
 	}{
-		{"beside KZFAST_CONFIG", "KZFAST_CONFIG=site.xml", "run", "", true},
-		{"beside run --config", "", "run --config site.xml", "", true},
-		{"beside -config", "", "-config site.xml", "", true},
-		{"as a parameter of the file", "KZFAST_CONFIG=site.xml", "run", read, false},
-		{"without a file", "", "run --front " + web + "/ --behind http://{app}", read, false},
+		{"beside KZFAST_CONFIG", "KZFAST_CONFIG=site.xml", "run", "", false},
+		{"beside run --config", "", "run --config site.xml", "", false},
+		{"beside -config", "", "-config site.xml", "", false},
+		{"in a check", "", "check site.xml", "", false},
+		{"as a parameter of the file", "KZFAST_CONFIG=site.xml", "run", read, true},
+		{"without a file", "", "run --front " + web + "/ --behind http://{app}", read, true},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
 			s := newGuardedSite(t, strings.Fields(c.env)...)
 			s.env = append(s.env, s.places.Replace("KZFAST_FORWARD_AUTH=http://{app}/login?key=hunter2"))
 			s.configure(httpProxyXML(web+"/", "/", c.options))
-			_, log := s.start("", strings.Fields(s.places.Replace(c.args))...)
-			for where, output := range map[string]string{"the log": log, "check": s.expect(0, "0 error(s)", "check", "site.xml"), "doctor": s.expect(0, "CHECK", "doctor")} {
-				if got := strings.Contains(output, note); got != c.ignored || c.ignored && strings.Contains(output, "hunter2") {
-					t.Errorf("%s has the note: %v, want %v, and never the value:\n%s", where, got, c.ignored, output)
-				}
+			args := strings.Fields(s.places.Replace(c.args))
+			if c.starts {
+				s.start("", args...)
+			} else if output := s.expect(255, "KZFAST_FORWARD_AUTH protects nothing", args...); strings.Contains(output, "hunter2") {
+				t.Errorf("the error shows the value:\n%s", output)
 			}
-			if got := s.getsThrough(s.places.Replace(web + "/admin/")); got != c.ignored {
-				t.Errorf("a request gets through: %v, want %v", got, c.ignored)
+			if s.getsThrough(s.places.Replace(web + "/admin/")) {
+				t.Error("an anonymous request gets through")
 			}
 		})
 	}

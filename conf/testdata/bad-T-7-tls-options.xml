@@ -3,6 +3,9 @@
     <keystore>
       <file>legacy/keystore.db</file>
     </keystore>
+    <truststore>
+      <file>legacy/keystore.db</file>
+    </truststore>
   </security>
   <service>
     <name>echo</name>

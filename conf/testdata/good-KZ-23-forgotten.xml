@@ -30,7 +30,7 @@
     <accept>pipe://office</accept>
     <type>echo</type>
     <accept-options>
-      <kz:reverse.key>tunnel.key</kz:reverse.key>
+      <kz:reverse.proxy>http://proxy:3128</kz:reverse.proxy>
     </accept-options>
   </service>
 </gateway-config>

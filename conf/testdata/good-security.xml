@@ -70,12 +70,4 @@
       <require-valid-user/>
     </authorization-constraint>
   </service>
-  <service>
-    <name>norealm</name>
-    <accept>ws://example.com:8001/norealm</accept>
-    <type>echo</type>
-    <authorization-constraint>
-      <require-role>X</require-role>
-    </authorization-constraint>
-  </service>
 </gateway-config>

@@ -5,6 +5,9 @@
       <file>legacy/keystore.db</file>
       <password-file>legacy/keystore.pw</password-file>
     </keystore>
+    <truststore>
+      <file>legacy/keystore.db</file>
+    </truststore>
   </security>
   <service>
     <name>echo</name>
