@@ -148,8 +148,11 @@ func linked(a, b *Config) bool {
 // named finds members that others leave out, because there is no key and strangers can reach them.
 func (m *members) named(cs []*Config) {
 	for _, a := range cs {
+		own := a.Cluster.addresses(written)
+		isOwn := func(addr netip.Addr) bool { return slices.Contains(own, addr) }
+		onlyNamed := a.Cluster.admitsOnlyNamed(a.Cluster.mostExposed(written).reach, a.Cluster.alone(own, written))
 		for _, b := range cs {
-			if a != b && a.Cluster.keyless() && a.Cluster.mostExposed(written).reach == fromAll && !linked(a, b) {
+			if a != b && onlyNamed && !linked(a, b) && !slices.ContainsFunc(b.Cluster.addresses(written), isOwn) {
 				m.warnf(at(a), "M-4", "without a cluster key, this member admits only the members that it lists; list one of %s (%s), unless a host name already covers it", uris(b.Cluster.Accepts), b.File)
 			}
 		}

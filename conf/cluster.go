@@ -27,6 +27,8 @@ type Cluster struct {
 	SharedLogins       bool      `conf:"kz:shared.logins"`
 	AffinityKeyFile    string    `conf:"kz:affinity.key-file"` // absolute; "" none
 	AffinityKeys       []ByteKey // its keys, newest first; without it derived from Keys
+
+	kind Kind // of the file
 }
 
 // A Profile is the timing of failure detection. It mirrors cluster.Profile, because the tools that read configurations
@@ -50,8 +52,8 @@ var clusterBlock = blockOf("cluster",
 		row("aws.secret-key", Text, "", "AWS discovery").times(1, 1),
 	), "Keys for AWS discovery").as(Refused, "aws discovery is not supported; list the members with tcp:// connects"),
 	row("kz:name", Name, "", "Name of this member, unique and stable across restarts").unsetIfEmpty().unset("the first accept URI, with an interface or `0.0.0.0` replaced by its address").perHost(),
-	row("kz:key-file", Path, "", "Cluster keys from `kzfast keys --make`: base64, 16, 24 or 32 bytes each, the primary first. Without a key, anyone who can reach the cluster port can join; on public addresses, only hosts listed in `connect`").unset("the keys in the environment variable `"+ClusterKeyVariable+"`, if it is set").needs(NewProcess),
-	row("kz:insecure", Switch, "disabled", "Without a key, let anyone join, even on public addresses, and offer targets on any host").needs(NewProcessForAdmission),
+	row("kz:key-file", Path, "", "Cluster keys from `kzfast keys --make`: base64, 16, 24 or 32 bytes each, the primary first. Without a key, only this host and the members listed in `connect` can join, [except in some KAAZING files](../security.md#the-cluster-key)").unset("the keys in the environment variable `"+ClusterKeyVariable+"`, if it is set").needs(NewProcess),
+	row("kz:insecure", Switch, "disabled", "Without a key, let anyone who reaches the cluster port join, and offer targets on any host").needs(NewProcessForAdmission),
 	oneOf("kz:profile", "fast", "Timing of failure detection",
 		means("fast", FastProfile), means("lan", LANProfile), means("wan", WANProfile)).needs(NewProcess),
 	row("kz:advertise", Name, "", "`host` or `host:port` at which other members reach this member").unsetIfEmpty().unset("the accept; for a wildcard, the source address towards the other members").perHost().needs(NewProcess),
@@ -70,7 +72,7 @@ func (l *loader) resolveCluster() {
 	}
 	s, c := settingsOf(clusterBlock, n), new(Cluster)
 	s.fill(c)
-	c.Pos, c.Advertise = n.pos, asciiAuthority(c.Advertise)
+	c.Pos, c.Advertise, c.kind = n.pos, asciiAuthority(c.Advertise), l.kind
 	if a, err := netip.ParseAddr(c.Advertise); err == nil {
 		c.Advertise = hostText(a.String(), "")
 	}

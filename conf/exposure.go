@@ -65,45 +65,58 @@ func written(host, _ string) []netip.Addr {
 	return nil
 }
 
-// checkStrangers is KZ-18: whoever reaches the port of a cluster without a key
-// can join it and is sent clients, unless that is anybody.
+// checkStrangers is KZ-18: it says who can join a cluster without a key that other machines reach.
 func (c *Cluster) checkStrangers(rep *report, at Pos, x exposure, alone bool) {
 	if !c.keyless() || x.reach == fromHere {
 		return
 	}
 	remedy := "run 'kzfast keys --make FILE', copy FILE to every member and add " + keyFileElement("FILE") + " to <cluster>"
+	exposed := x.text + " can be reached from other machines"
+	if x.reach == fromAll {
+		exposed = x.text + " is a public address"
+	}
 	switch {
-	case x.reach == fromNetwork:
-		rep.warnf(at, "KZ-18", "%s can be reached from other machines and the cluster has no key: any host that reaches it can join and receive clients; %s", x.text, remedy)
+	case !c.admitsOnlyNamed(x.reach, alone):
+		rep.warnf(at, "KZ-18", "%s and the cluster has no key: any host that reaches it can join and receive clients; %s", exposed, remedy)
 	case alone:
-		rep.warnf(at, "KZ-18", "%s is a public address, the cluster has no key, and no <connect> names another member by tcp://host:port: this member stays alone; %s", x.text, remedy)
+		rep.warnf(at, "KZ-18", "%s, the cluster has no key, and no <connect> names another member by tcp://host:port: no other host can join; %s", exposed, remedy)
 	default:
-		rep.warnf(at, "KZ-18", "%s is a public address and the cluster has no key: only members listed in this member's <connect> can join, so each must list all others; preferably %s", x.text, remedy)
+		rep.warnf(at, "KZ-18", "%s and the cluster has no key: only members listed in this member's <connect> can join, so each must list all others; preferably %s", exposed, remedy)
 	}
 }
 
 // keyless reports that no key keeps strangers out, and that nobody has accepted them.
 func (c *Cluster) keyless() bool { return c.KeyFile == "" && len(c.Keys) == 0 && !c.Insecure }
 
-// OnlyNamed reports whether the member takes only those as members that Connects name: anybody
-// could join it otherwise. It may block on name servers.
+// OnlyNamed reports whether the member admits only its own host and the members that Connects name. It may block on
+// name servers.
 func (c *Cluster) OnlyNamed(r Resolver) bool {
 	if !c.keyless() {
 		return false
 	}
-	find := written
+	own, others := written, written
 	if h, err := newHost(r); err == nil {
-		find = h.reached(c)
+		own, others = h.reached(c), (&host{r: withCache(r)}).every
 	}
-	return c.mostExposed(find).reach == fromAll
+	return c.admitsOnlyNamed(c.mostExposed(own).reach, c.kind == KaazingFile && c.alone(c.addresses(own), others))
 }
 
-// alone reports that no connect leads to another member, as far as find knows the addresses of a host.
+// admitsOnlyNamed is [Cluster.OnlyNamed] for a known reach, and the result of [Cluster.alone]. KAAZING Gateway's guide
+// forms a cluster without a key, by multicast or through one known member, so such a file admits a private network.
+func (c *Cluster) admitsOnlyNamed(from reach, alone bool) bool {
+	seeksOthers := !alone || slices.ContainsFunc(c.Connects, func(u URI) bool { return u.Scheme == "udp" })
+	return c.keyless() && (from == fromAll || from == fromNetwork && (c.kind != KaazingFile || !seeksOthers))
+}
+
+// alone reports that no tcp connect leads to another member, as far as find knows the addresses of a host.
 func (c *Cluster) alone(own []netip.Addr, find func(host, iface string) []netip.Addr) bool {
 	return !slices.ContainsFunc(c.Connects, func(u URI) bool {
+		if u.Scheme != "tcp" || slices.Contains(c.Accepts, u) {
+			return false
+		}
 		addrs := find(u.Host, u.Iface)
-		other := len(addrs) == 0 || slices.ContainsFunc(addrs, func(a netip.Addr) bool { return !slices.Contains(own, a) })
-		return u.Scheme == "tcp" && (other || u.Port != c.Accepts[0].Port)
+		isOther := func(a netip.Addr) bool { return !a.IsLoopback() && !slices.Contains(own, a) }
+		return len(addrs) == 0 || slices.ContainsFunc(addrs, isOther) || len(c.Accepts) > 0 && u.Port != c.Accepts[0].Port
 	})
 }
 

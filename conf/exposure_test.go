@@ -69,7 +69,7 @@ func TestStrangers(t *testing.T) {
 // What a member without a key on a public address says of those who can join it.
 func TestAlone(t *testing.T) {
 	r := fakeHost{map[string]string{"outside": "203.0.113.9", "other": "203.0.113.10"}}
-	const alone, named = "this member stays alone", "only members listed in"
+	const alone, named = "no other host can join", "only members listed in"
 	for _, c := range []struct{ accept, connect, want string }{
 		{"tcp://203.0.113.9:1", "tcp://203.0.113.10:1", named},
 		{"tcp://203.0.113.9:1", "tcp://203.0.113.9:2", named},
@@ -90,6 +90,35 @@ func TestAlone(t *testing.T) {
 		}
 		if !cfg.Cluster.OnlyNamed(r) {
 			t.Errorf("accept %s: anybody can join", c.accept)
+		}
+	}
+}
+
+func TestWhoJoinsOnAPrivateAddress(t *testing.T) {
+	r := fakeHost{map[string]string{"inside": "10.0.0.1", "other": "10.0.0.2", "debian": "127.0.1.1"}}
+	for _, c := range []struct {
+		cluster         string
+		kzfast, kaazing bool // whether a file of that kind admits only the named members
+	}{
+		{"<accept>tcp://10.0.0.1:1</accept>", true, true},
+		{"<accept>tcp://10.0.0.1:1</accept><connect>tcp://10.0.0.1:1</connect>", true, true},
+		{"<accept>tcp://inside:1</accept><connect>tcp://inside:1</connect>", true, true},
+		{"<accept>tcp://10.0.0.1:1</accept><connect>tcp://inside:1</connect>", true, true},
+		{"<accept>tcp://0.0.0.0:1</accept><connect>tcp://debian:1</connect>", true, true},
+		{"<accept>tcp://10.0.0.1:1</accept><connect>tcp://10.0.0.2:1</connect>", true, false},
+		{"<accept>tcp://10.0.0.1:1</accept><connect>tcp://other:1</connect>", true, false},
+		{"<accept>tcp://10.0.0.1:1</accept><connect>udp://224.2.2.44:1</connect>", true, false},
+		{"<accept>tcp://10.0.0.1:1</accept><kz:insecure>enabled</kz:insecure>", false, false},
+		{"<accept>tcp://127.0.0.1:1</accept><connect>tcp://127.0.0.1:2</connect>", false, false},
+	} {
+		for kind, want := range map[Kind]bool{KzfastFile: c.kzfast, KaazingFile: c.kaazing} {
+			cfg, ds := Parse("m.xml", []byte(document("<cluster><name>c</name>"+c.cluster+"</cluster>")), Options{Kind: kind})
+			if cfg == nil {
+				t.Fatal(ds)
+			}
+			if got := cfg.Cluster.OnlyNamed(r); got != want {
+				t.Errorf("%s with %s: admits only the named members: %v, want %v", kind, c.cluster, got, want)
+			}
 		}
 	}
 }
