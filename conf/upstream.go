@@ -36,7 +36,8 @@ type Upstream struct {
 
 	Cookie StickyCookie
 
-	Relay bool `conf:"kz:connect.relay"`
+	Relay          bool `conf:"kz:connect.relay"`
+	isRelayWritten bool
 }
 
 var upstreamRows = []Entry{
@@ -60,7 +61,7 @@ var upstreamRows = []Entry{
 	row("kz:connect.dns.retention", Interval, "10 min", "How long sticky sessions stay on an address that [DNS no longer lists](dns.md#an-address-that-an-answer-omits), up to `10 min`. With 0 they follow each answer").
 		reading(dnsRetention).on(hashingClients),
 	oneOf("kz:connect.rehome", "off", "Close clients with 1012 when their `hash` key leads to another healthy backend, which reunites a [split room](../load-balancing.md#same-room-same-backend)", means("on", true), means("off", false)),
-	oneOf("kz:connect.relay", "off", "While this member can reach no backend, [connect through a member that can](backend-relay.md). Needs a cluster key, and must be on at both members",
+	oneOf("kz:connect.relay", "off", "While this member can reach no backend, [connect through a member that can](backend-relay.md). Needs a cluster key, and must be on at both members. A `tcp` or `ssl` backend on loopback is relayed only if the option is written",
 		means("on", true), means("off", false)).when("on", relayableInCluster),
 	row("kz:connect.resend", Name, "", "How often a request is sent again").as(Ignored, "a request that a backend may have received is sent again at most once"),
 }

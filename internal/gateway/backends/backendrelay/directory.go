@@ -70,8 +70,8 @@ func (d *directory) update(c *cluster.Cluster) {
 	d.peers.Store(&peers)
 }
 
-func (d *directory) offers(k key) bool {
-	return slices.ContainsFunc(d.list(), func(p *peer) bool { return len(p.offer[k]) > 0 })
+func (d *directory) offers(k key, isUsable func(netip.AddrPort) bool) bool {
+	return slices.ContainsFunc(d.list(), func(p *peer) bool { return slices.ContainsFunc(p.offer[k], isUsable) })
 }
 
 // routes lists the ways to relay to the backend k, ordered by backend address and then by preference. Rendezvous

@@ -121,11 +121,24 @@ func (all *Services) Add(s *Service) error {
 }
 
 // Offer implements [upstream.Peers].
-func (s *Service) Offer() bool { return slices.ContainsFunc(s.keys, s.directory.offers) }
+func (s *Service) Offer() bool {
+	for i, k := range s.keys {
+		if s.directory.offers(k, func(addr netip.AddrPort) bool { return s.relaysTo(i, addr) }) {
+			return true
+		}
+	}
+	return false
+}
+
+// relaysTo reports whether connections to an address of the backend with that index may be relayed, by or for this member.
+func (s *Service) relaysTo(backend int, addr netip.AddrPort) bool {
+	return s.keys[backend] != "" && s.Config.RelaysTo(s.Config.Connects[backend], addr.Addr())
+}
 
 // Routes implements [upstream.Peers].
 func (s *Service) Routes(b *upstream.Backend) []upstream.Route {
-	return s.directory.routes(s.keys[b.Index], s.tlsTimeouts[b.Index])
+	routes := s.directory.routes(s.keys[b.Index], s.tlsTimeouts[b.Index])
+	return slices.DeleteFunc(routes, func(r upstream.Route) bool { return !s.relaysTo(b.Index, r.Addr) })
 }
 
 // reachable returns the backend endpoints to which this member can relay connections for other members.
@@ -133,7 +146,7 @@ func (s *Service) reachable() []*upstream.Endpoint {
 	if s.Withdrawn.Load() {
 		return nil
 	}
-	return slices.DeleteFunc(s.Pool.Reachable(), func(e *upstream.Endpoint) bool { return s.keys[e.Backend.Index] == "" })
+	return slices.DeleteFunc(s.Pool.Reachable(), func(e *upstream.Endpoint) bool { return !s.relaysTo(e.Backend.Index, e.Addr) })
 }
 
 // Activate makes these services handle new relay requests.
