@@ -133,7 +133,7 @@ func (r *trial) config(isReloaded bool) string {
 	_, serviceType := r.scheme()
 	service := element("name", "app") + element("description", isReloaded) + element("accept", r.acceptURI()) + r.connects(isReloaded) +
 		element("type", serviceType) + element("properties", r.properties()) + r.connectOptions()
-	return `<gateway-config xmlns="http://xmlns.kaazing.org/2016/06/gateway" xmlns:kz="urn:kzfast:config:1" kz:defaults="1.5">` +
+	return `<gateway-config xmlns:kz="urn:kzfast:config:1">` +
 		element("kz:gateway", gateway) + element("service", service) + security + "</gateway-config>"
 }
 

@@ -66,7 +66,7 @@ func (c *cluster) config(m *member) string {
 	if m == c.changed && c.Is("change", "reload") {
 		balance = ""
 	}
-	return fmt.Sprintf(`<gateway-config xmlns:kz="urn:kzfast:config:1" kz:defaults="1.5">
+	return fmt.Sprintf(`<gateway-config xmlns:kz="urn:kzfast:config:1">
   %s
   <service-defaults><accept-options><ws.bind>%s:80</ws.bind></accept-options></service-defaults>
   <service>

@@ -26,9 +26,9 @@ const (
 
 // config returns the configuration of m in its present state of health.
 func (f *fleet) config(m *member) string {
-	var defaults, security string
-	if !f.Is("defaults", "none") {
-		defaults = fmt.Sprintf(` kz:defaults=%q`, f.Get("defaults"))
+	var namespace, security string
+	if f.Is("file", "kaazing") {
+		namespace = ` xmlns="http://xmlns.kaazing.org/2016/06/gateway"`
 	}
 	if f.hasTLS() {
 		security = f.security(m)
@@ -39,7 +39,7 @@ func (f *fleet) config(m *member) string {
   %[5]s
   %s
   <kz:gateway><kz:loops>1</kz:loops>%s</kz:gateway>
-</gateway-config>`, defaults, f.scheme(), m.host.Addr, f.port(), services, security, f.rebalancing()+f.illMembers())
+</gateway-config>`, namespace, f.scheme(), m.host.Addr, f.port(), services, security, f.rebalancing()+f.illMembers())
 	if f.Is("service", "http.proxy") {
 		return toHTTPProxy.Replace(text)
 	}

@@ -87,7 +87,7 @@ var Family = scenario.Family{
 			"two-accepts",  // of one service
 			"two-services", // with the weights 1 and 3
 		}},
-		{Name: "defaults", Values: []string{"1.5", "none"}},
+		{Name: "file", Values: []string{"kzfast", "kaazing"}},
 	},
 	Exclusions: []scenario.Exclusion{
 		{When: "mode=redirect client=ordinary,browser", Reason: "clients that follow no redirect cannot connect in this mode (reference/balancer.md)"},
@@ -126,7 +126,7 @@ var Family = scenario.Family{
 		{When: "members=10 visits!=long", Reason: keepsRare},
 		{When: "members=10 entry=first", Reason: keepsRare},
 		{When: "members=10 accept=wildcard", Reason: keepsRare},
-		{When: "members=10 defaults=none", Reason: keepsRare},
+		{When: "members=10 file=kaazing", Reason: keepsRare},
 	},
 	Run: run,
 }

@@ -195,7 +195,7 @@ func (j *judgment) checkAffinity() {
 // mayHaveUsedBackendRelay reports whether c, or its user's previous visit, came while the ill member could reach its backend
 // through another one (reference/backend-relay.md). The response then names that other member, whatever the cookie says.
 func (j *judgment) mayHaveUsedBackendRelay(c *client) bool {
-	if j.Is("defaults", "none") || !j.Is("illness", "backend-refuses", "backend-silent") {
+	if !j.Is("illness", "backend-refuses", "backend-silent") {
 		return false
 	}
 	const returnTime = 13 * time.Second // 2 s for a probe, 10 s in which the direct path must work, and the next tick

@@ -103,7 +103,7 @@ func (j *judgment) checkBystanders() {
 		j.except("disconnected", "one-client-address")
 	}
 	// A proxy that does not forward handshakes accepts them, and their cookies lead them back there (reference/draining.md).
-	acceptsTrial := j.Is("illness", "backend-silent") && j.Is("defaults", "none") && j.Is("service", "proxy")
+	acceptsTrial := j.Is("illness", "backend-silent") && j.Is("file", "kaazing") && j.Is("service", "proxy")
 	if acceptsTrial && j.hasCookieAffinity() && !j.Is("rebalance", "off") && count(j.bystanders(), isDisconnected) <= rebalancingTrial {
 		j.except("disconnected", "moved-to-silent-backend")
 	}

@@ -47,9 +47,9 @@ func TestRejectionsThatLookLikeAnOutage(t *testing.T) {
 	for name, text := range map[string]string{
 		"end a verdict": "fleets 869169357 members=2 illness=backend-fails who=newcomer course=long client=library addresses=shared " +
 			"policy=least-connections mode=redirect affinity=cookie-ip traffic=steady visits=rejected entry=first service=http.proxy " +
-			"backend=shared defaults=none",
+			"backend=shared file=kaazing",
 		"prevent a verdict": "fleets 55252929 illness=backend-fails who=newcomer client=library addresses=shared policy=local " +
-			"mode=redirect affinity=none rebalance=all traffic=bursty visits=rejected service=http.proxy backend=sidecar defaults=1.5",
+			"mode=redirect affinity=none rebalance=all traffic=bursty visits=rejected service=http.proxy backend=sidecar file=kzfast",
 		"keep a verdict young": "fleets 30185494 illness=backend-fails who=restarted course=long client=keeper users=returning " +
 			"policy=weighted mode=relay affinity=cookie rebalance=all traffic=steady visits=rejected accept=wildcard",
 	} {

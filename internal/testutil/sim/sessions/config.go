@@ -45,7 +45,7 @@ type service struct {
 // config returns the configuration file of a gateway.
 func (d *deployment) config(host string) string {
 	var b strings.Builder
-	b.WriteString(`<gateway-config xmlns:kz="urn:kzfast:config:1" kz:defaults="1.5">` + "\n")
+	b.WriteString(`<gateway-config xmlns:kz="urn:kzfast:config:1">` + "\n")
 	if d.Is("path", "relay") {
 		member := func(host string) string { return "tcp://" + address(d.world, host, clusterPort) }
 		b.WriteString(elements("cluster", elements("name", "sessions", "accept", member(host),

@@ -26,12 +26,12 @@ func TestRareScenarios(t *testing.T) {
 			"client-pace=slow closer=backend closes=later other=fails failure=vanished",
 		"clients that give up on a silent backend count against an http.proxy": "fleets 493322993 members=5 illness=backend-silent who=newcomer " +
 			"client=follower mode=redirect affinity=cookie-ip rebalance=redirected traffic=steady visits=short entry=first service=http.proxy " +
-			"backend=shared defaults=1.5",
+			"backend=shared file=kzfast",
 		"patient clients of a silent backend count against an http.proxy before the connect timeout": "fleets 353942996 " +
 			"illness=backend-silent who=restarted client=library policy=round-robin mode=redirect traffic=steady entry=first " +
-			"service=http.proxy defaults=none",
+			"service=http.proxy file=kaazing",
 		"clients that give up during pacing count against an http.proxy": "fleets 381568220 illness=backend-silent client=follower " +
-			"policy=random mode=redirect rebalance=redirected traffic=steady visits=short entry=first service=http.proxy defaults=none",
+			"policy=random mode=redirect rebalance=redirected traffic=steady visits=short entry=first service=http.proxy file=kaazing",
 		"a resumable session that a drain closes notices that its paused client has left": "backends 575353273 client=forwarded-websocket " +
 			"behavior=some-stall traffic=surge replicas=least-connections workers=parallel latency=random listen-queue=long illness=restarts " +
 			"limit=maximum resend=default option=probe session=grace event=drain",
@@ -41,7 +41,7 @@ func TestRareScenarios(t *testing.T) {
 			"policy=least-connections traffic=steady",
 		"a client that cannot reach its member has failed, although its library does not say so": "fleets 557900643 members=2 " +
 			"illness=firewall course=long client=in-band users=returning addresses=shared policy=round-robin affinity=auto traffic=rare " +
-			"entry=first defaults=none",
+			"entry=first file=kaazing",
 		"round robin gives one of two members its trial": "fleets 1 members=2 incident=error-page-9 client=shopper policy=round-robin " +
 			"mode=redirect visits=short entry=first service=http.proxy",
 		"a followed redirect waits its turn at a busy TLS backend": "backends 350461866 client=mixed behavior=some-stall traffic=surge " +

@@ -23,7 +23,7 @@ const (
 	twoSweeps = 2500 * time.Millisecond
 )
 
-// silenceTimeout is the value of the defaults 1.4.
+// silenceTimeout is the default of kz:silence.timeout.
 func silenceTimeout() string { return settings("kz:loops", "2", "kz:silence.timeout", "8s") }
 
 // replica responds with its name, and starts a session at /login.

@@ -59,7 +59,7 @@ func startEcho(w *World) {
 
 func member(w *World, name, cluster string) string {
 	cert, key := w.Certificate(time.Time{}, name+".test")
-	return fmt.Sprintf(`<gateway-config xmlns:kz="urn:kzfast:config:1" kz:defaults="1.5">
+	return fmt.Sprintf(`<gateway-config xmlns:kz="urn:kzfast:config:1">
 <service><name>echo</name><accept>wss://%s.test/</accept><connect>tcp://backend.test:7</connect><type>proxy</type></service>
 <security><kz:certificate><kz:file>%s</kz:file><kz:key-file>%s</kz:key-file></kz:certificate></security>%s
 </gateway-config>`, name, cert, key, cluster)
