@@ -21,7 +21,6 @@ var (
 const (
 	churnHandover = "<kz:handover>any-end</kz:handover>"
 	churnGrace    = "<kz:client.grace>2 seconds</kz:client.grace><kz:client.window>64k</kz:client.window>"
-	churnShared   = "<kz:handover.websockets>shared</kz:handover.websockets>"
 )
 
 func churnMaximum(n int) string { return fmt.Sprintf("<kz:connect.maximum>%d</kz:connect.maximum>", n) }
@@ -52,7 +51,6 @@ func TestNothingIsLeftAfterChurn(t *testing.T) {
 	for name, s := range map[string]churnedService{
 		"two slots":          {"http.proxy", []string{both + churnMaximum(2)}},
 		"many slots":         {"http.proxy", []string{both + churnMaximum(12)}},
-		"shared slots":       {"http.proxy", []string{both + churnShared + churnMaximum(6)}},
 		"no handover":        {"http.proxy", []string{churnGrace + churnMaximum(6)}},
 		"no grace":           {"http.proxy", []string{churnHandover + churnMaximum(2)}},
 		"reloads":            {"http.proxy", reloads},

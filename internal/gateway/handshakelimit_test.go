@@ -153,10 +153,10 @@ func TestStatusSendsAClientToAnotherBackend(t *testing.T) {
 			want       int
 			sends      int64
 		}{
-			"two fail":       {"", []int{503, 502, 200}, 200, 3},
+			"one fails":      {"", []int{503, 200}, 200, 2},
 			"all fail":       {"", []int{503, 502}, 502, 2},
 			"another status": {"", []int{504, 200}, 504, 1},
-			"the budget":     {"<kz:connect.resend>once</kz:connect.resend>", []int{503, 502, 200}, 502, 2},
+			"the budget":     {"", []int{503, 502, 200}, 502, 2},
 			"sticky":         {"<kz:connect.policy>hash</kz:connect.policy>", []int{503, 503}, 503, 1},
 		} {
 			t.Run(name, func(t *testing.T) {

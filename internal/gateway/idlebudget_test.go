@@ -114,14 +114,6 @@ func TestSteadyLoadRarelyDials(t *testing.T) { // not parallel: it needs the CPU
 	if err := syscall.Getrlimit(syscall.RLIMIT_NOFILE, &files); err != nil || files.Cur < 8192 {
 		t.Skip("needs 8,192 open files")
 	}
-	for name, settings := range map[string]string{"defaults 1.3": "", "defaults 1.4": idleOnDemand} {
-		t.Run(name, func(t *testing.T) { testSteadyLoad(t, settings) })
-	}
-}
-
-const idleOnDemand = "<kz:idle.connections>on-demand</kz:idle.connections>"
-
-func testSteadyLoad(t *testing.T, settings string) {
 	for name, tt := range map[string]struct{ loops, backends, services, clients, waves int }{
 		"16 loops and 30 backends": {16, 30, 1, 32, 150},
 		"64 loops":                 {64, 4, 1, 128, 40},
@@ -133,7 +125,7 @@ func testSteadyLoad(t *testing.T, settings string) {
 			for range tt.backends {
 				connects += d.listen(t, freeport.At(t, "127.0.0.1"))
 			}
-			startProxies(t, at, settings+fmt.Sprintf("<kz:loops>%d</kz:loops>", tt.loops), tt.services, connects, "")
+			startProxies(t, at, fmt.Sprintf("<kz:loops>%d</kz:loops>", tt.loops), tt.services, connects, "")
 			clients := openClients(t, at, tt.clients)
 			play := func() (dials int) {
 				for service := 1; service < tt.services; service++ {
@@ -188,20 +180,17 @@ func TestExplicitIdleLimitHoldsForAllLoops(t *testing.T) {
 	}
 }
 
-func TestDefaultIdleLimitCountsForEachAddress(t *testing.T) {
+func TestIdleConnectionsHaveNoLimitByDefault(t *testing.T) {
 	testkit.Slow(t)
 	t.Parallel()
-	for settings, want := range map[string]int{"": 400, idleOnDemand: 440} {
-		d, at := new(dialCounter), freeport.At(t, "127.0.0.1")
-		g := startProxies(t, at, "<kz:loops>1</kz:loops>"+settings, 1, d.listen(t, localAddr(t))+d.listen(t, localAddr(t)), "")
-		clients := openClients(t, at, 440)
-		d.waves(t, clients, 0, 1)
-		for range 2 {
-			g.listeners.Engine.Advance(2 * time.Second)
-			eventually(t, "the end of the surplus", func() bool { return int(d.open.Load()) == want })
-			if dials := d.waves(t, clients, 0, 1); dials != len(clients)-want {
-				t.Errorf("%q: %d dials, want %d", settings, dials, len(clients)-want)
-			}
+	d, at := new(dialCounter), freeport.At(t, "127.0.0.1")
+	g := startProxies(t, at, "<kz:loops>1</kz:loops>", 1, d.listen(t, localAddr(t))+d.listen(t, localAddr(t)), "")
+	clients := openClients(t, at, 440)
+	d.waves(t, clients, 0, 1)
+	for range 2 {
+		g.listeners.Engine.Advance(2 * time.Second)
+		if dials := d.waves(t, clients, 0, 1); dials != 0 {
+			t.Errorf("%d dials, want none", dials)
 		}
 	}
 }

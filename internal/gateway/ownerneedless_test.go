@@ -113,19 +113,18 @@ func TestForwardedHostHasOwnersIfItIsForwarded(t *testing.T) {
 	const inject, omit = "<use-forwarded>inject</use-forwarded>", "<kz:forwarded.header>remove</kz:forwarded.header>"
 	remove := func(name string) string { return "<kz:request.header.remove>" + name + "</kz:request.header.remove>" }
 	for name, c := range map[string]struct{ options, properties string }{
-		"ignore":                  {},
-		"ignore behind proxies":   {options: "<kz:trusted.proxies>192.0.2.1</kz:trusted.proxies>"},
-		"exclude":                 {properties: "<use-forwarded>exclude</use-forwarded>"},
-		"inject":                  {properties: inject},
-		"inject, no Forwarded":    {properties: inject + omit},
-		"inject, remove":          {properties: inject + remove("Forwarded")},
-		"remove":                  {properties: remove("X-Forwarded-Host")},
-		"set":                     {properties: "<kz:request.header.set>X-Forwarded-Host: www.test</kz:request.header.set>"},
-		"grace, inject":           {properties: grace + inject},
-		"grace, remove":           {properties: grace + remove("X-Forwarded-Host")},
-		"handover":                {properties: "<kz:handover>any-end</kz:handover>"},
-		"handover, shared limits": {properties: "<kz:handover>any-end</kz:handover><kz:handover.websockets>shared</kz:handover.websockets>"},
-		"trusted proxy, inject":   {options: "<kz:trusted.proxies>127.0.0.1</kz:trusted.proxies>", properties: inject + omit},
+		"ignore":                {},
+		"ignore behind proxies": {options: "<kz:trusted.proxies>192.0.2.1</kz:trusted.proxies>"},
+		"exclude":               {properties: "<use-forwarded>exclude</use-forwarded>"},
+		"inject":                {properties: inject},
+		"inject, no Forwarded":  {properties: inject + omit},
+		"inject, remove":        {properties: inject + remove("Forwarded")},
+		"remove":                {properties: remove("X-Forwarded-Host")},
+		"set":                   {properties: "<kz:request.header.set>X-Forwarded-Host: www.test</kz:request.header.set>"},
+		"grace, inject":         {properties: grace + inject},
+		"grace, remove":         {properties: grace + remove("X-Forwarded-Host")},
+		"handover":              {properties: "<kz:handover>any-end</kz:handover>"},
+		"trusted proxy, inject": {options: "<kz:trusted.proxies>127.0.0.1</kz:trusted.proxies>", properties: inject + omit},
 	} {
 		for _, host := range []string{"0.0.0.0", "*.test"} {
 			t.Run(name+" at "+host, func(t *testing.T) {

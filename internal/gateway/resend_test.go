@@ -31,45 +31,37 @@ func droppingBackends(t *testing.T, scheme string, n int) (connects string, requ
 	return connects, requests
 }
 
-const resendOnce = "<kz:connect.resend>once</kz:connect.resend>"
-
 func TestDroppedRequestIsSentTwiceAtMost(t *testing.T) {
 	t.Parallel()
 	for name, tt := range map[string]struct {
 		kind, backend, options string
 		isWebSocket            bool
-		unlimited              int64 // sends to four backends without the option; 0 if there is no end to them
 	}{
-		"GET":                     {"http.proxy", "http", "", false, 3},
-		"upgrade":                 {"http.proxy", "http", "", true, 3},
-		"upgrade with grace":      {"http.proxy", "http", "<kz:client.grace>30</kz:client.grace>", true, 4},
-		"upgrade with a handover": {"http.proxy", "http", "<kz:handover>resume</kz:handover><kz:handover.websockets>shared</kz:handover.websockets>", true, 0},
-		"proxy":                   {"proxy", "ws", "", true, 4},
-		"forwarded handshake":     {"proxy", "ws", "<kz:connect.request>client</kz:connect.request>", true, 4},
-		"emulated backend":        {"proxy", "wse", "", true, 4},
+		"GET":                     {"http.proxy", "http", "", false},
+		"upgrade":                 {"http.proxy", "http", "", true},
+		"upgrade with grace":      {"http.proxy", "http", "<kz:client.grace>30</kz:client.grace>", true},
+		"upgrade with a handover": {"http.proxy", "http", "<kz:handover>resume</kz:handover>", true},
+		"proxy":                   {"proxy", "ws", "", true},
+		"forwarded handshake":     {"proxy", "ws", "<kz:connect.request>client</kz:connect.request>", true},
+		"emulated backend":        {"proxy", "wse", "", true},
 	} {
-		for limit, want := range map[string]int64{resendOnce: 2, "": tt.unlimited} {
-			if want == 0 {
-				continue
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			at, scheme := localAddr(t), map[string]string{"http.proxy": "http", "proxy": "ws"}[tt.kind]
+			connects, requests := droppingBackends(t, tt.backend, 4)
+			refusing := "<connect>" + tt.backend + "://" + localAddr(t) + "/</connect>" // is tried first, and is no send
+			start(t, serviceXML("app", tt.kind, scheme+"://"+at+"/", refusing+connects+properties(tt.options)))
+			if !tt.isWebSocket {
+				if got := get(t, at, "/", at, "X-WebSocket-Protocol: chat").StatusCode; got != http.StatusBadGateway {
+					t.Errorf("got status %d, want 502", got)
+				}
+			} else if c, err := dialAs(t, "127.0.0.1", "ws://"+at+"/", func(o *client.Options) { o.Subprotocols = []string{"chat"} }); err == nil {
+				closed(t, c)
 			}
-			t.Run(name, func(t *testing.T) {
-				t.Parallel()
-				at, scheme := localAddr(t), map[string]string{"http.proxy": "http", "proxy": "ws"}[tt.kind]
-				connects, requests := droppingBackends(t, tt.backend, 4)
-				refusing := "<connect>" + tt.backend + "://" + localAddr(t) + "/</connect>" // is tried first, and is no send
-				start(t, serviceXML("app", tt.kind, scheme+"://"+at+"/", refusing+connects+properties(tt.options+limit)))
-				if !tt.isWebSocket {
-					if got := get(t, at, "/", at, "X-WebSocket-Protocol: chat").StatusCode; got != http.StatusBadGateway {
-						t.Errorf("got status %d, want 502", got)
-					}
-				} else if c, err := dialAs(t, "127.0.0.1", "ws://"+at+"/", func(o *client.Options) { o.Subprotocols = []string{"chat"} }); err == nil {
-					closed(t, c)
-				}
-				if got := requests.Load(); got != want {
-					t.Errorf("%q: sent %d times, want %d", limit, got, want)
-				}
-			})
-		}
+			if got := requests.Load(); got != 2 {
+				t.Errorf("sent %d times, want 2", got)
+			}
+		})
 	}
 }
 
@@ -93,7 +85,7 @@ func TestOnlyResendAvoidsTheBackendThatClosedAnIdleConnection(t *testing.T) {
 	serve(t, other, http.NotFoundHandler())
 	start(t, "<kz:gateway><kz:loops>1</kz:loops></kz:gateway>"+serviceXML("app", "http.proxy", "http://"+at+"/",
 		"<connect>http://"+l.Addr().String()+"/</connect><connect>http://"+other+"/</connect>"+
-			properties(resendOnce+"<kz:connect.policy>round-robin</kz:connect.policy><kz:connect.weights>1,0</kz:connect.weights>")))
+			properties("<kz:connect.policy>round-robin</kz:connect.policy><kz:connect.weights>1,0</kz:connect.weights>")))
 	var got []string
 	for range 2 {
 		got = append(got, get(t, at, "/", at).Status[:3])
