@@ -21,6 +21,7 @@ func TestZonesThatCannotWork(t *testing.T) {
 	tunnel := func(endpoint, more string) string {
 		return "<accept>ws://localhost:8000/</accept><type>echo</type><accept-options><kz:reverse>" + endpoint + "</kz:reverse>" + more + "</accept-options>"
 	}
+	const ownHost = "<connect-options><kz:connect.host>back-end</kz:connect.host></connect-options>"
 	for service, want := range map[string]string{
 		proxy("tcp", "tcp://[fe80::1%eth0]:80", "proxy", ""):                      "",
 		proxy("tcp", "tcp://[fe80::1%2]:80", "proxy", ""):                         "",
@@ -29,8 +30,9 @@ func TestZonesThatCannotWork(t *testing.T) {
 		proxy("tcp", "tcp://[fe80::1%eth1]:80", "proxy", ""):                      "no interface eth1",
 		proxy("tcp", "tcp://169.254.0.1:80", "proxy", ""):                         "",
 		proxy("ws", "udp://[fe80::1%25eth0]:80", "proxy", ""):                     escaped,
-		proxy("ws", "ws://[fe80::1%eth0]/", "proxy", ""):                          unsupported,
-		proxy("ws", "ws://[2001:db8::1%25eth0]/", "proxy", ""):                    unsupported,
+		proxy("ws", "ws://[fe80::1%eth0]/", "proxy", ownHost):                     unsupported,
+		proxy("ws", "ws://[2001:db8::1%25eth0]/", "proxy", ownHost):               unsupported,
+		proxy("ws", "ws://[fe80::1%eth0]/", "proxy", ""):                          "",
 		proxy("ws", "ws://[2001:db8::1]/", "proxy", ""):                           "",
 		proxy("http", "http://[fe80::1%eth0]/", "http.proxy", ""):                 unsupported,
 		proxy("http", "http://[fe80::1%25eth0]/", "http.proxy", ""):               unsupported,

@@ -41,8 +41,11 @@ func TestKindsDifferOnlyInTheListedOptions(t *testing.T) {
 				}
 				options[in] = append(options[in], option)
 			}
-			body := serviceOf(tt.kind, tt.accept, tt.connect, blockWith("properties", options[nil]...)+
-				blockWith("accept-options", options[acceptBlock]...)+blockWith("connect-options", options[connectBlock]...))
+			blocks := blockWith("properties", options[nil]...) + blockWith("accept-options", options[acceptBlock]...)
+			if tt.connect != "" {
+				blocks += blockWith("connect-options", options[connectBlock]...)
+			}
+			body := serviceOf(tt.kind, tt.accept, tt.connect, blocks)
 			return positions.ReplaceAllString(dump(parseWith(t, k, body).Services), "")
 		}
 		if got, want := model(KaazingFile, tt.kzfast), model(KzfastFile, ""); got != want {
