@@ -58,16 +58,13 @@ type Entry struct {
 	Type    string // its type, such as "echo"
 	// Targets are the service's accept URIs in canonical form.
 	Targets []string
-	// Disabled are further ones, to which balancers send no clients for now. Members of
-	// earlier releases do not know them.
+	// Disabled are further ones, to which balancers send no clients for now.
 	Disabled []string
 	// Plain: targets with a secure scheme are reached in plain text, because TLS ends in front
-	// of the member. Members of earlier releases do not know it.
+	// of the member.
 	Plain bool
-	// HasFeed marks a broadcast that is receiving its feed. Members of earlier releases do not set it.
+	// HasFeed marks a broadcast that is receiving its feed.
 	HasFeed bool
-	// IsAvoided has members of 1.7.0 and earlier releases take Targets for disabled. Later ones reach their own verdict, and never see it.
-	IsAvoided bool
 	// Weight is the share of clients under [Weighted]; 0 counts as 1.
 	Weight uint16
 }

@@ -38,8 +38,8 @@ const (
 	tagDisabled
 	tagPlain
 	tagHasFeed
-	tagAvoidedBy170 // the same as tagAvoided, as release 1.7.0 writes it; that release would send clients there
-	tagAvoided      // a target that is also listed as disabled, for the sake of earlier releases
+	_          // must not be reused
+	tagAvoided // a target that release 1.9.0 lists as disabled too, while it is avoided
 )
 
 // Append appends the canonical wire form of a to dst and returns the result.
@@ -72,23 +72,15 @@ func (e *Entry) append(dst []byte) []byte {
 	dst = formats.AppendText(dst, tagBalance, e.Balance)
 	dst = formats.AppendText(dst, tagService, e.Service)
 	dst = formats.AppendText(dst, tagType, e.Type)
-	targets, disabled, avoided := e.Targets, e.Disabled, []string(nil)
-	if e.IsAvoided && len(targets)+len(disabled) <= MaxTargets {
-		targets, disabled, avoided = nil, slices.Concat(disabled, targets), targets
-	}
-	for _, t := range targets {
+	for _, t := range e.Targets {
 		dst = formats.AppendText(dst, tagTarget, t)
 	}
 	dst = formats.AppendNumber(dst, tagWeight, uint64(e.Weight))
-	for _, t := range disabled {
+	for _, t := range e.Disabled {
 		dst = formats.AppendText(dst, tagDisabled, t)
 	}
 	dst = formats.AppendNumber(dst, tagPlain, truth(e.Plain))
-	dst = formats.AppendNumber(dst, tagHasFeed, truth(e.HasFeed))
-	for _, t := range avoided {
-		dst = formats.AppendText(dst, tagAvoided, t)
-	}
-	return dst
+	return formats.AppendNumber(dst, tagHasFeed, truth(e.HasFeed))
 }
 
 // DecodeAdvert reads the wire form written by [Advert.Append] of this or any
@@ -171,7 +163,7 @@ func (e *Entry) field(tag uint64, v []byte) (err error) {
 		e.Service, err = string(v), checkName("service", string(v))
 	case tagType:
 		e.Type, err = string(v), checkName("type", string(v))
-	case tagAvoided, tagAvoidedBy170:
+	case tagAvoided:
 		e.Disabled = slices.DeleteFunc(e.Disabled, func(t string) bool { return t == string(v) })
 		fallthrough
 	case tagTarget:

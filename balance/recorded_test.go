@@ -6,7 +6,7 @@ import (
 	"github.com/kzfast/kzfast/internal/testutil/recorded"
 )
 
-// Adverts and cookies of earlier releases are understood.
+// Adverts and cookies of the latest release are understood.
 func TestRecorded(t *testing.T) {
 	recorded.Test(t, recorded.Format{Name: "advert", Write: func() []byte {
 		a := Advert{
@@ -15,13 +15,11 @@ func TestRecorded(t *testing.T) {
 			Backends: []byte("backends"),
 			Entries: []Entry{{
 				Balance: echo, Service: "own echo", Type: "echo", Targets: []string{"ws://10.0.0.1:8001/echo"},
-				Disabled: []string{"ws://10.0.0.1:8002/echo"}, Plain: true, HasFeed: true, IsAvoided: true, Weight: 7,
+				Disabled: []string{"ws://10.0.0.1:8002/echo"}, Plain: true, HasFeed: true, Weight: 7,
 			}},
 		}
 		return a.Append(nil)
-	}, Read: func(b []byte) (any, error) { return DecodeAdvert(b) }, Other: map[string]string{
-		"Entries.0.IsAvoided": "it only hides the targets from earlier releases",
-	}})
+	}, Read: func(b []byte) (any, error) { return DecodeAdvert(b) }, Other: map[string]string{}})
 
 	a := vectorAffinity(t)
 	recorded.Test(t, recorded.Format{Name: "affinity-cookie", Write: func() []byte {

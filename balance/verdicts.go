@@ -34,7 +34,7 @@ type healthRecord struct {
 	// attempts is a hashed bit set of the sticky clients that this balancer has sent to the member while it is avoided;
 	// see [Query.attemptBit].
 	attempts [64]atomic.Uint64
-	// isReported is true if the member sends health reports for the service. Releases before 1.7.0 send none.
+	// isReported is true if the member has sent a health report for the service.
 	isReported atomic.Bool
 }
 
@@ -131,14 +131,14 @@ func (d *Directory) comparisons() map[string]*comparison {
 }
 
 // assess evaluates the records in c and publishes their new health states to picks. If enforces is false, unhealthy
-// members are marked but not avoided. It reports whether any record has begun or ceased to be unhealthy, avoided, or
-// advertised as disabled. The caller must hold Directory.mu.
+// members are marked but not avoided. It reports whether any record has begun or ceased to be unhealthy or avoided.
+// The caller must hold Directory.mu.
 func (c *comparison) assess(enforces bool, now time.Time) (changed bool) {
 	for i, a := range outcomes.Assess(c.evidence, enforces, now) {
 		r := c.records[i]
 		old := r.assessment.Verdict
 		r.update(a, now)
-		changed = changed || a.IsIll != old.IsIll || a.IsAvoided != old.IsAvoided || isShownAsDisabled(a.Verdict) != isShownAsDisabled(old)
+		changed = changed || a.IsIll != old.IsIll || a.IsAvoided != old.IsAvoided
 	}
 	return changed
 }
@@ -169,32 +169,4 @@ func (r *healthRecord) update(a outcomes.Assessment, now time.Time) {
 	if needsControl := a.Control != outcomes.NoControl; !needsControl || a.Streak() > old.Streak() {
 		r.isControlDue.Store(needsControl)
 	}
-}
-
-// isShownAsDisabled reports whether a target in health state v is advertised as disabled to members of release 1.7.0
-// and earlier. Those send a disabled target no clients at all, not even sticky ones. So a target is disabled only once
-// its sticky clients may go elsewhere, and not while it needs a client to test its recovery.
-func isShownAsDisabled(v outcomes.Verdict) bool { return v.ReleasesAffinity && !v.IsQuiet }
-
-// MarkAvoided sets [Entry.IsAvoided] on the unhealthy services in own, the list of services that this member announces
-// to the cluster. The flag makes members of older releases stop sending clients there. It returns the number of marked
-// entries.
-func (d *Directory) MarkAvoided(own *Advert) (n int) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	self := d.members[d.o.SelfID]
-	if self == nil {
-		return 0
-	}
-	for i := range own.Entries {
-		e := &own.Entries[i]
-		r := self.records[recordKey{e.Balance, e.Service}]
-		isUnreached := isShownAsDisabled(self.arrived.assessment.Verdict)
-		isFailing := r != nil && isShownAsDisabled(r.assessment.Verdict)
-		e.IsAvoided = isUnreached || isFailing
-		if e.IsAvoided {
-			n++
-		}
-	}
-	return n
 }

@@ -297,34 +297,12 @@ func TestSoleEntrySharesShortSessions(t *testing.T) {
 	}
 }
 
-func TestEarlierReleasesTakeAnAvoidedTargetForDisabled(t *testing.T) {
-	f, ill := illFleet(t)
-	advert := offer(ill.id)
-	if ill.MarkAvoided(advert) > 0 {
-		t.Error("a young verdict would cost the clients of earlier releases their affinity")
-	}
-	for range 35 {
-		f.serve(ill, f.newClient())
-		f.run(time.Second, 5)
-	}
-	if n := ill.MarkAvoided(advert); n != 1 {
-		t.Fatalf("%d entries are marked, want 1", n)
-	}
-	if f.run(42*time.Second, 0); ill.MarkAvoided(offer(ill.id)) > 0 || !ill.Avoids(ill.id) {
-		t.Error("earlier releases cannot send a trial to a member that has been quiet for 40 s")
-	}
-	want := advert.Entries[0].Targets
-	if now, err := DecodeAdvert(advert.Append(nil)); err != nil || !slices.Equal(now.Entries[0].Targets, want) || len(now.Entries[0].Disabled) > 0 {
-		t.Errorf("this release reads %+v, %v", now, err)
-	}
-	var earlier Entry
-	_ = formats.Each(advert.Entries[0].append(nil), func(tag uint64, v []byte) error {
-		if tag == tagAvoided {
-			return nil
-		}
-		return earlier.field(tag, v)
-	})
-	if len(earlier.Targets) > 0 || !slices.Equal(earlier.Disabled, want) {
-		t.Errorf("an earlier release reads %+v", earlier)
+// Release 1.9.0 lists an avoided target twice. Each member reaches its own verdict, so it is an ordinary target.
+func TestAvoidedTargetOfAnAdvertIsNotDisabled(t *testing.T) {
+	const target = "ws://10.0.0.1:8001/echo"
+	var e Entry
+	err := formats.Each(formats.AppendText(formats.AppendText(nil, tagDisabled, target), tagAvoided, target), e.field)
+	if err != nil || !slices.Equal(e.Targets, []string{target}) || len(e.Disabled) > 0 {
+		t.Errorf("got %+v, %v", e, err)
 	}
 }

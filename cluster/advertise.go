@@ -55,15 +55,6 @@ func (o *Options) findAddress() (netip.Addr, error) {
 	return netip.Addr{}, fmt.Errorf("cluster accept %s: no address to advertise could be found; set an explicit one (this machine has %s)", o.Bind.Addr(), localAddrs())
 }
 
-// LostAddress returns the advertised address that [Options.MemberID] has chosen, if no interface of the host has it any
-// more. Otherwise it returns zero.
-func (o *Options) LostAddress() netip.Addr {
-	if isLocal(o.found) {
-		return netip.Addr{}
-	}
-	return o.found
-}
-
 // seedAddrs returns the addresses of the seeds that resolve in time, and the multicast group.
 func (o *Options) seedAddrs() []netip.AddrPort {
 	list := slices.Concat(o.resolveSeeds()...)

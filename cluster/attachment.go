@@ -7,8 +7,7 @@ import (
 	"github.com/kzfast/kzfast/internal/snapshot/formats"
 )
 
-// tagAttachment is the field tag of the data that [Cluster.Attach] stores in a member's gossip record. Releases up to
-// 1.3.0 forward the field without reading it.
+// tagAttachment is the field tag of the data that [Cluster.Attach] stores in a member's gossip record.
 const tagAttachment = 1
 
 // Attach stores a copy of b in this member's gossip record, for [Cluster.Attachments] on other members. Unlike a change

@@ -170,7 +170,7 @@ func explainCall(err error) error {
 	case strings.Contains(err.Error(), "no application protocol"):
 		return errors.New("the member has none of our cluster keys; give both the same kz:key-file")
 	case errors.Is(err, io.EOF):
-		return errors.New("the member does not respond to calls; it may run an older release, or be overloaded")
+		return errors.New("the member does not respond to calls; it may be overloaded")
 	}
 	return err
 }

@@ -10,7 +10,7 @@ import (
 const (
 	msgRecord = 1 // an encoded record
 	msgWant   = 2 // please send this member's record
-	msgTold   = 5 // what [Cluster.Tell] says; eb2d651 does not know it
+	msgTold   = 5 // what [Cluster.Tell] says
 )
 
 var errMessage = errors.New("malformed message")

@@ -7,7 +7,6 @@ import (
 	"strings"
 	"time"
 	"unicode"
-	"unicode/utf8"
 
 	"github.com/kzfast/kzfast/internal/snapshot/formats"
 )
@@ -63,9 +62,6 @@ func parseMeta(b []byte) (m meta, err error) {
 		m = meta{flags: h.Flags, instance: h.Instance, stamp: h.Stamp, product: string(rest[:h.ProductLen])}
 		err = m.parseFields(rest[h.ProductLen:])
 	}
-	if product := productOfFirst(b); err != nil && product != "" {
-		return meta{product: product}, errFirstRelease
-	}
 	if err == nil {
 		err = formats.Metadata.Known(h.Format)
 	}
@@ -91,16 +87,4 @@ func (m *meta) parseFields(b []byte) error {
 		}
 		return nil
 	})
-}
-
-// errFirstRelease is the error of metadata of f95c439, which has the number 1 too.
-var errFirstRelease = errors.New("members of release f95c439 form a cluster of their own")
-
-// productOfFirst finds the product in metadata that may be of the first release.
-func productOfFirst(b []byte) string {
-	const at = 37
-	if len(b) <= at || len(b) != at+int(b[at-1]) || !utf8.Valid(b[at:]) {
-		return ""
-	}
-	return string(b[at:])
 }

@@ -101,7 +101,6 @@ func (d delegate) AckPayload() []byte {
 }
 
 // pinged notes that a member answered a probe within rtt, and what its clock said then.
-// Members of earlier releases do not tell.
 func (r *registry) pinged(name string, rtt time.Duration, clock []byte, now time.Time) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -7,8 +7,7 @@ import (
 
 // A member is silent while a binary upgrade replaces its process, so memberlist would soon declare it dead. The member
 // therefore announces the pause on its heartbeat connections, and the other members wait longer before they declare it
-// dead. They still treat those connections as down, so new clients are sent elsewhere. Older releases ignore the
-// announcement.
+// dead. They still treat those connections as down, so new clients are sent elsewhere.
 
 const (
 	maxPause    = 2 * time.Minute // the longest pause that a member may announce

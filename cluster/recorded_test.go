@@ -11,7 +11,7 @@ import (
 	"github.com/kzfast/kzfast/internal/testutil/recorded"
 )
 
-// Members of earlier releases are understood.
+// Members of the latest release are understood.
 func TestRecorded(t *testing.T) {
 	m := sampleMeta()
 	recorded.Test(t, recorded.Format{Name: "metadata", Write: func() []byte { return m.encode() }, Read: func(b []byte) (any, error) {

@@ -14,7 +14,7 @@ import (
 	"github.com/kzfast/kzfast/internal/testutil/testkit"
 )
 
-// The attachments of earlier releases are found in their records.
+// The attachments of the latest release are found in their records.
 func TestRecordedAttachment(t *testing.T) {
 	recorded.Test(t, recorded.Format{Name: "record-with-attachment", Write: func() []byte {
 		return sampleRecord().withAttachment([]byte("the attachment")).raw
@@ -35,7 +35,7 @@ func sampleCluster() *Cluster {
 	}, nil)
 }
 
-// Earlier releases can prove the cluster key. A TLS handshake cannot be replayed, so a sample holds what the caller
+// The latest release can prove the cluster key. A TLS handshake cannot be replayed, so a sample holds what the caller
 // presents: the first byte, the protocol name and the certificate.
 func TestRecordedCredentials(t *testing.T) {
 	c := sampleCluster()

@@ -52,7 +52,7 @@ func (x *secrets) take(s *stream) {
 }
 
 // AskSecret sends request to the member with the given ID, and returns its response, which a broken connection may have
-// truncated. Both members prove the cluster key first. Releases up to 1.3.0 do not respond.
+// truncated. Both members prove the cluster key first.
 func (c *Cluster) AskSecret(ctx context.Context, id string, request []byte) ([]byte, error) {
 	name := strings.TrimPrefix(id, idOf(""))
 	switch {

@@ -64,7 +64,6 @@ func (l *loader) gossipKeys(c *Cluster, s settings) (keys []ByteKey) {
 	switch {
 	case c.KeyFile == "" && text == "":
 	case c.KeyFile == "":
-		l.useVariable(ClusterKeyVariable, "")
 		if keys, err = parseKeys(splitKeys(text), clusterKeySizes); err != nil {
 			l.errorf(c.Pos, "KZ-15", "%s holds no usable key; set it to the text of a file from 'kzfast keys --make FILE', or to different base64 keys of 16, 24 or 32 bytes, separated by commas", ClusterKeyVariable)
 		}

@@ -53,7 +53,6 @@ type Config struct {
 	notes       []string
 	hints       Diagnostics
 	otherBlocks []writtenBlock
-	variables   map[string]string
 }
 
 // Files are the texts that the configuration was read from.

@@ -1,8 +1,6 @@
 package conf
 
-// DrainModeVariable is the environment variable that sets kz:drain.mode for a file that does not. Release 1.3.0 rejects
-// the option but ignores the variable, so members of both releases can share a file, as they do in a rollout of the
-// Helm chart.
+// DrainModeVariable is the environment variable that sets kz:drain.mode for a file that does not.
 const DrainModeVariable = "KZFAST_DRAIN_MODE"
 
 // DrainLingerVariable is the environment variable that sets kz:drain.linger for a file that does not.
@@ -23,9 +21,6 @@ func (l *loader) gatewayFromEnvironment() *node {
 		if fault, _ := e.fault(text); fault != "" {
 			l.errorf(Pos{}, "KZ-16", "%s: %s", v.variable, fault)
 			continue
-		}
-		if !settingsOf(gatewayBlock, l.root.one("kz:gateway")).has(v.option) {
-			l.useVariable(v.variable, text)
 		}
 		gateway.children = append(gateway.children, &node{text: text, entry: e})
 	}

@@ -1,17 +1,5 @@
 package conf
 
-// Variables returns the environment variables that stand in for options which the file leaves out, with their values.
-// That of [ClusterKeyVariable] is withheld.
-func (c *Config) Variables() map[string]string { return c.variables }
-
-// useVariable records a variable for [Config.Variables].
-func (l *loader) useVariable(name, value string) {
-	if l.cfg.variables == nil {
-		l.cfg.variables = make(map[string]string)
-	}
-	l.cfg.variables[name] = value
-}
-
 // protectingVariables are those of [Options].FilelessVariables that restrict clients, with the options that do the same
 // in a file.
 var protectingVariables = map[string]string{

@@ -23,21 +23,22 @@ func TestMarkersSelectTests(t *testing.T) {
 	source := strings.Join([]string{
 		"// A comment may precede the markers.",
 		"//",
-		"//ci:not-latest",
+		"//ci:slow",
 		"//ci:must-run // a reason",
 		"func TestA(t *testing.T) {}",
 		`func TestUnmarked(t *testing.T) { t.Log("//ci:slow") }`,
-		"//ci:not-latest /*/on-1.5 // another reason",
+		"//ci:must-run /*/on-1.5 // another reason",
 		"//ci:must-run /README.md",
 		"func TestB(t *testing.T) {}",
 	}, "\n")
 	for args, want := range map[string]string{
-		"not-latest":    "^TestA$|^TestB$/^.*$/^on-1[.]5$\n",
-		"must-run list": "TestA a reason\nTestB/README.md\n",
-		"slow":          "^$\n",
-		"slow list":     "",
+		"must-run":      "^TestA$|^TestB$/^.*$/^on-1[.]5$|^TestB$/^README[.]md$\n",
+		"must-run list": "TestA a reason\nTestB/*/on-1.5 another reason\nTestB/README.md\n",
+		"slow":          "^TestA$\n",
+		"paths":         "^$\n",
+		"paths list":    "",
 		"slow lost":     "usage: .ci/marked NAME [list]\nfailed\n",
-		"slwo":          ".ci/marked: unknown marker slwo: use one of golden must-run not-latest paths sequential slow\nfailed\n",
+		"slwo":          ".ci/marked: unknown marker slwo: use one of golden must-run paths sequential slow\nfailed\n",
 	} {
 		if got := runMarked(t, "e2e/compatibility/a_test.go", source, args); got != want {
 			t.Errorf("%s: got %q, want %q", args, got, want)
@@ -75,7 +76,6 @@ func TestMarkersAreChecked(t *testing.T) {
 		"slow unit test":     {"a/a_test.go", "//ci:slow" + test, "no effect"},
 		"slow smoke test":    {"e2e/smoke/a_test.go", "//ci:slow" + test, "no effect"},
 		"paths":              {file, "//ci:paths" + test, "no effect"},
-		"not-latest":         {file, "//ci:not-latest" + test, "no effect"},
 		"golden":             {file, "//ci:golden" + test, "no effect"},
 		"sequential":         {file, "//ci:sequential" + test, "no effect"},
 	} {

@@ -37,8 +37,6 @@ type (
 	RetiringCarrier interface{ Retired() bool }
 	// A NamingCarrier tells the peer for which client a conn is dialed; see [Conn.For].
 	NamingCarrier interface{ For(client netip.AddrPort) }
-	// An ExtendedCarrier depends on a socket that may need version 2 of the snapshot; see [Kept.IsExtended].
-	ExtendedCarrier interface{ IsExtended() bool }
 )
 
 // A Carried is a conn without a socket as its [Carrier] sees it. Its methods run on the conn's loop, and do nothing

@@ -24,16 +24,12 @@ type Kept struct {
 	Lent    []KeptChunk    // the same behind Pending, from the first bytes on that were lent
 	TLS     *KeptTLS       // nil for plain text
 
-	carried      *Carried
-	overExtended bool  // its carrier's socket IsExtended
-	interest     flags // with which the poller has it already; see [Loop.ContinuePoller]
+	carried  *Carried
+	interest flags // with which the poller has it already; see [Loop.ContinuePoller]
 }
 
 // IsCarried reports whether the conn has no socket.
 func (k *Kept) IsCarried() bool { return k.FD < noFile }
-
-// IsExtended reports whether the conn, or the socket that it cannot go on without, needs version 2 of the snapshot.
-func (k *Kept) IsExtended() bool { return k.overExtended || k.TLS.IsExtended() }
 
 // CarriedBy says with what such a conn goes on. Without it, it is reset.
 func (k *Kept) CarriedBy(x *Carried) { k.carried = x }
@@ -66,10 +62,6 @@ func (c *Conn) Keep() (k Kept, ok bool) {
 		return k, false
 	}
 	k = Kept{FD: int(c.fd), Port: l.engine.ports.address(c.port()), Limit: int(c.limit) * limitUnit, High: int(c.high) * highUnit}
-	if c.isCarried() {
-		by, ok := l.carriedOf(c).by.(ExtendedCarrier)
-		k.overExtended = ok && by.IsExtended()
-	}
 	for i, f := range lasting {
 		if c.flags&f != 0 {
 			k.State |= 1 << i
@@ -251,11 +243,6 @@ type KeptTLS struct {
 	In, Out KeptSecret
 	Part    []byte // of a record
 	Chain   []byte // verified certificates of the client, its own first, in DER
-}
-
-// IsExtended reports whether k has a cipher suite that version 1 of the snapshot lacks. k may be nil.
-func (k *KeptTLS) IsExtended() bool {
-	return k != nil && k.Suite != tls.TLS_AES_128_GCM_SHA256 && k.Suite != tls.TLS_CHACHA20_POLY1305_SHA256
 }
 
 // A KeptSecret protects one direction.

@@ -2,11 +2,10 @@
 
 package engine
 
-// keptResetting is the bit of [Kept].State for a conn in Loop.resetting. Release 1.3.0 ignores it, and closes in order.
+// keptResetting is the bit of [Kept].State for a conn in Loop.resetting.
 const keptResetting = 1 << 31
 
-// keptWasReset is the bit for a conn whose peer's reset was reported to a write; see [Conn.sendFailed]. Release 1.6.0
-// ignores it.
+// keptWasReset is the bit for a conn whose peer's reset was reported to a write; see [Conn.sendFailed].
 const keptWasReset = 1 << 30
 
 // A ResettingCarrier is a [Carrier] that can have its peer see a reset behind all data. Release follows the call.

@@ -8,8 +8,7 @@ import (
 
 // A report is a sequence of records. A record is a length byte followed by varints: its kind, its key, and its fields.
 // A reader skips unknown kinds and extra fields. Times are sent as ages in tenths of a second plus one, or 0 for none,
-// so clocks need not agree. The fields that release 1.7.0 used for addresses and late losses are written as 0 and
-// skipped.
+// so clocks need not agree. Some positions are unused: they are written as 0, and skipped.
 
 const (
 	kindEstimate = 1

@@ -7,7 +7,7 @@ import (
 	"github.com/kzfast/kzfast/internal/testutil/recorded"
 )
 
-// Beacons of earlier releases are understood.
+// Beacons of the latest release are understood.
 func TestRecorded(t *testing.T) {
 	k := newKey([]byte("0123456789abcdef"), "alpha")
 	recorded.Test(t, recorded.Format{Name: "beacon", Write: func() []byte {

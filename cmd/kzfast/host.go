@@ -38,7 +38,6 @@ func runGateway(cmd *cobra.Command, f runFlags, reading conf.Options) error {
 	o := run.Options{
 		Config: f.config, Reading: reading, Version: version,
 		Log: cmd.OutOrStdout(), LogFormat: f.log, Verbose: f.verbose, Profiles: f.profiles, Timestamps: f.timestamps,
-		Variables: f.variables,
 	}
 	if f.generate != nil {
 		o.Generate = func(o *run.Options) (err error) {

@@ -5,7 +5,6 @@ package compatibility
 import (
 	"maps"
 	"os/exec"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -23,15 +22,6 @@ func TestReleasesOptionDefaults(t *testing.T) {
 	t.Parallel()
 	for _, failure := range compareDefaults(t, harness.Kzfast(t)) {
 		t.Error(failure)
-	}
-}
-
-// The defaults are frozen: this tree has no version that the latest release lacks.
-func TestReleasesDefaultsHaveNoNewVersion(t *testing.T) {
-	t.Parallel()
-	refusal, _ := exec.Command(harness.Kzfast(t), "new", filepath.Join(t.TempDir(), "member.xml"), "--defaults", "none").CombinedOutput()
-	if want := "use one of: " + strings.Join(releasedDefaults, ", ") + "\n"; !strings.Contains(string(refusal), want) {
-		t.Errorf("got %q, want %q", refusal, want)
 	}
 }
 
@@ -79,7 +69,7 @@ var changedDefaults = []harness.Change{
 
 // The comparison fails when a default is changed.
 //
-//ci:not-latest
+//ci:slow
 func TestReleasesLaterDefaultsAreCaught(t *testing.T) {
 	buildThenParallel(t, withBreakingChanges)
 	for subject, wanted := range map[string][]string{

@@ -119,7 +119,11 @@ func TestReloadFaults(t *testing.T) {
 		}, "exec format error"},
 		{"another program", func() error { p.install("kzfast", "exit 0"); return nil }, "is not a kzfast binary"},
 		{"program that crashes", func() error { p.install("kzfast", "kill -SEGV $$"); return nil }, "segmentation fault"},
-		{"earlier release", func() error { p.install("kzfast", "echo unknown flag >&2; exit 2"); return nil }, "unknown flag"},
+		{"program without the check", func() error { p.install("kzfast", "echo unknown flag >&2; exit 2"); return nil }, "unknown flag"},
+		{"release before 1.9.0", func() error {
+			p.install("kzfast", `"$real" "$@" | sed 's/"Release":"[^"]*"/"Release":"1.8.0"/'; exit`)
+			return nil
+		}, "needs release 1.9.0 or later on both sides; drain the member, and restart it"},
 		{"program that goes after its check", func() error {
 			p.install("kzfast", `"$real" "$@"; status=$?; rm "$dir/kzfast"; exit $status`)
 			return nil

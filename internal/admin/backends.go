@@ -49,7 +49,7 @@ func (s steering) drainBackend(r *http.Request) (any, error) {
 	if s.isShared(r, req.BackEnd) && access.Operator(r.Context()).Via != api.ViaMember && isAgreed(replies) {
 		s.o.Steering.SharedDrains().ShareDrain(req.BackEnd, req.Service, deadline)
 	}
-	return sum(append(replies, users.outdated...))
+	return sum(replies)
 }
 
 // undrainBackend reverses drainBackend, on the same members.
@@ -102,12 +102,7 @@ func isAgreed(replies []reply[api.Done]) bool {
 type backendUsers struct {
 	self   bool
 	others []api.Member
-	// outdated has an error for each member that uses the backend, but runs a release too old to drain a single
-	// address.
-	outdated []reply[api.Done]
 }
-
-var errNoAddresses = errors.New("its release cannot drain a single address: upgrade it first")
 
 // usersOf returns the members that use uri, which names a backend or one of its addresses. If service is not empty,
 // only that service counts. With orGone, this member is also included if uri is a drained address that is no longer in
@@ -121,12 +116,12 @@ func (s steering) usersOf(r *http.Request, uri, service string, orGone bool) (us
 		others = s.onThisHost(r.Context(), others)
 	}
 	var known []string
-	found := make(map[[2]string]bool) // by service and backend
+	found := false
 	uses := func(list []api.Service) (one bool) {
 		for _, v := range list {
 			for _, b := range v.BackEnds {
 				if _, ok := b.Find(uri); ok && (service == "" || service == v.Name) {
-					one, found[[2]string{v.Name, b.URI}] = true, true
+					one, found = true, true
 				}
 				for _, a := range b.Rows() {
 					known = append(known, a.URI+" of "+v.Name)
@@ -147,18 +142,8 @@ func (s steering) usersOf(r *http.Request, uri, service string, orGone bool) (us
 			users.others = append(users.others, others[i])
 		}
 	}
-	if len(found) == 0 && !users.self {
+	if !found && !users.self {
 		return users, unknownBackend(uri, service, known)
-	}
-	hidesAddresses := func(v api.Service) bool {
-		return slices.ContainsFunc(v.BackEnds, func(b api.Target) bool {
-			return found[[2]string{v.Name, b.URI}] && b.URI != uri && len(b.Addresses) == 0 && b.State != "down"
-		})
-	}
-	for _, a := range replies {
-		if slices.ContainsFunc(a.value.Items, hidesAddresses) {
-			users.outdated = append(users.outdated, reply[api.Done]{member: a.member, err: errNoAddresses})
-		}
 	}
 	return users, nil
 }

@@ -22,8 +22,7 @@ var (
 	errProfileBusy = &api.Problem{Status: http.StatusConflict, Title: "another profile of this kind is being taken", Detail: "try again when it has ended"}
 )
 
-// pprof serves the standard paths of net/http/pprof. Members fetch each other's profiles from these paths, so members
-// of earlier releases can be profiled too.
+// pprof serves the standard paths of net/http/pprof. Members fetch each other's profiles from these paths.
 func (s *Server) pprof(r *http.Request) (any, error) {
 	if !s.current.Load().Profiles {
 		return nil, errProfilesOff

@@ -8,7 +8,7 @@ import (
 	"github.com/kzfast/kzfast/internal/testutil/recorded"
 )
 
-// Answers of members of earlier releases are understood. Programs of operators read them as well.
+// Answers of members of the latest release are understood. Programs of operators read them as well.
 func TestRecorded(t *testing.T) {
 	type answers struct {
 		Pulse          pulse

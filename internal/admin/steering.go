@@ -46,7 +46,7 @@ func describeDrain(deadline time.Duration, letsFinish bool) string {
 	case letsFinish:
 		return fmt.Sprintf("its clients move or finish, and the rest are closed shortly before the deadline of %v", deadline)
 	}
-	return fmt.Sprintf("its sessions are closed after %v at the latest, starting now", deadline) // begins as in 1.3.0, for scripts
+	return fmt.Sprintf("its sessions are closed after %v at the latest, starting now", deadline) // scripts match its beginning
 }
 
 func (s steering) undrain(r *http.Request) (any, error) {

@@ -2,11 +2,8 @@ package front
 
 import (
 	"bytes"
-	"context"
 	"slices"
-	"time"
 
-	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/util/buffers"
 	"github.com/kzfast/kzfast/wsproto"
 )
@@ -102,47 +99,4 @@ func (s *Signals) isHeartbeat(frame []byte) bool {
 	defer buffers.Put(buffer)
 	text, err := wsproto.Inflate(buffer.B[:0], payload, room)
 	return err == nil && bytes.Equal(text, s.Heartbeat)
-}
-
-// HeartbeatSnapshotVersion is the snapshot version of the first release that echoes client heartbeats on proxied
-// WebSockets. An earlier release cannot take such a connection over, because it would forward the heartbeats to the
-// backend.
-const HeartbeatSnapshotVersion = 4
-
-const (
-	// retireTime bounds [RetireHeartbeats]. It allows for moving the clients in retireRounds batches, plus the 11 s for
-	// which a client may keep reading its old connection.
-	retireTime     = 15 * time.Second
-	retireInterval = 200 * time.Millisecond
-	retireRounds   = 15
-	minRetireBatch = 100
-)
-
-// RetireHeartbeats prepares a rollback to a release that cannot echo client heartbeats on proxied WebSockets. It stops
-// offering heartbeats until undo is called, and asks the clients that use them to reconnect. It blocks until they have
-// left or retireTime has passed, and returns how many there were.
-func RetireHeartbeats(ctx context.Context, workers []*Worker) (clients int, undo func()) {
-	var loops []*session.Worker
-	for _, w := range workers {
-		w.noHeartbeats.Store(true)
-		loops = append(loops, w.Worker)
-	}
-	hasHeartbeat := func(c session.Session) bool {
-		b := bridgeOf(c)
-		return b != nil && b.hasHeartbeat()
-	}
-	for began := time.Now(); time.Since(began) < retireTime; time.Sleep(retireInterval) {
-		left, err := session.CountReturnable(ctx, loops, hasHeartbeat)
-		if err != nil || left == 0 {
-			break
-		}
-		clients = max(clients, left)
-		// Ignore the error: it also makes the next iteration's count of clients fail, which ends the loop.
-		_, _ = session.SendBack(ctx, loops, max(clients/retireRounds, minRetireBatch), hasHeartbeat)
-	}
-	return clients, func() {
-		for _, w := range workers {
-			w.noHeartbeats.Store(false)
-		}
-	}
 }

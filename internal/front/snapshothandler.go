@@ -16,7 +16,7 @@ import (
 func init() { columns.Register("visit", new(RequestContextSnapshot)) }
 
 // A RequestContextSnapshot is the snapshot of an HTTP/1 request in flight, with which the new process completes it
-// after a binary upgrade. It exists since snapshot version 2. The body timeout is not included, because the engine
+// after a binary upgrade. The body timeout is not included, because the engine
 // restores connection timers.
 type RequestContextSnapshot struct {
 	Request session.RequestSnapshot
@@ -71,9 +71,7 @@ func (rc *requestContext) Snapshot(p session.Passage) (any, bool) {
 	}
 	rc.flushEncoding()
 	handler, ok := rc.handler.(loophttp.Snapshotter)
-	const requestSnapshot, encodingSnapshot = 2, 3 // These snapshot versions added RequestContextSnapshot and EncodingSnapshot.
-	wouldLoseEncoding := rc.encoding != nil && !session.CanReadSnapshot(p, encodingSnapshot)
-	if !ok || !session.CanReadSnapshot(p, requestSnapshot) || wouldLoseEncoding {
+	if !ok {
 		return saveReplayable(rc.x, p)
 	}
 	k := &RequestContextSnapshot{

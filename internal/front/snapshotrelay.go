@@ -51,12 +51,6 @@ func snapshotOutput(w *session.Worker, o *session.Output, to session.Side) Outpu
 	return OutputSnapshot{o.Volume(), o.Done(w, to)}
 }
 
-// restore sets o from k. Snapshots of release 1.6.0 and earlier lack k.Sent, so it falls back to counted, the session's
-// own total.
-func (k OutputSnapshot) restore(w *session.Worker, o *session.Output, to session.Side, counted session.Volume) {
-	o.Restore(w, to, cmp.Or(k.Sent, counted), k.Done)
-}
-
 // Busy reports whether the connection has state that only the same type of service can restore after a binary upgrade.
 // That is always so, because its bytes were never decoded into messages.
 func (k *RelaySnapshot) Busy() bool { return true }
@@ -86,9 +80,6 @@ func (y *relay) Snapshot(p session.Passage) (any, bool) {
 // snapshot saves the proxied connection's state and the login's expiry in k, the snapshot for a binary upgrade. It
 // reports false if the new process cannot take the connection over.
 func (b *bridge) snapshot(k *RelaySnapshot, expiry *accessDeadline, p session.Passage) (_ any, ok bool) {
-	if b.hasHeartbeat() && !session.CanReadSnapshot(p, HeartbeatSnapshotVersion) {
-		return nil, false
-	}
 	k.Signals, k.Inner = b.frames.signals.snapshot(), b.inner
 	if !expiry.at.IsZero() {
 		k.Life, k.EndCode, k.EndReason = max(time.Until(expiry.at), 1), expiry.code, expiry.reason
@@ -101,8 +92,8 @@ func (b *bridge) snapshot(k *RelaySnapshot, expiry *accessDeadline, p session.Pa
 	k.ToClient = snapshotOutput(b.entry.Worker(), &b.sentToClient, session.ClientSide)
 	k.ToServer = snapshotOutput(b.entry.Worker(), &b.sentToServer, session.BackendSide)
 	k.Near, k.Far = -1, -1
-	k.Throttle, ok = session.SnapshotThrottle(b.conn, p)
-	if ok && b.client.Conn != nil {
+	k.Throttle, ok = session.SnapshotThrottle(b.conn), true
+	if b.client.Conn != nil {
 		k.Near, ok = p.Save(session.Unthrottled(b.conn))
 	}
 	if server, open := b.server.Conn.(session.Transport); ok && open {
@@ -136,8 +127,8 @@ func (k *RelaySnapshot) restoreSession(w *Worker, about *session.Snapshot, r *Ro
 	y.join(&y.Entry, y.clientEnd.t, y.serverEnd.t, !k.Unframed)
 	y.client.SawEOF, y.server.SawEOF = k.NearEOF, k.FarEOF
 	y.frames.restore(k.Frames)
-	k.ToClient.restore(w.Worker, &y.sentToClient, session.ClientSide, about.Out)
-	k.ToServer.restore(w.Worker, &y.sentToServer, session.BackendSide, about.In)
+	y.sentToClient.Restore(w.Worker, session.ClientSide, k.ToClient.Sent, k.ToClient.Done)
+	y.sentToServer.Restore(w.Worker, session.BackendSide, k.ToServer.Sent, k.ToServer.Done)
 	y.frames.isCutOff, y.clientFrames = k.CutOff, new(wsproto.Cursor)
 	if _, known := y.clientFrames.Restore(k.ClientFrames); !known {
 		y.clientFrames = nil

@@ -121,7 +121,7 @@ type Worker struct {
 	redirects    redirectRate
 	newConns     atomic.Int32 // newConns counts the connections that have not sent a request yet.
 	holding      atomic.Bool  // New requests for HTTP handlers are delayed for a binary upgrade. See Hold.
-	noHeartbeats atomic.Bool  // Proxied WebSockets get no heartbeats, ahead of a rollback. See RetireHeartbeats.
+	noHeartbeats atomic.Bool
 }
 
 // scratch holds a worker's reusable temporaries, which save allocations. Their contents are valid only during one call.

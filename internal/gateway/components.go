@@ -113,10 +113,10 @@ func components() []component {
 	}, {
 		stage: beforeClients,
 		Snapshot: func(g *Gateway, s *upgrade.Snapshot) {
-			s.Steering.Orders, s.Steering.BackEnds = g.backendDrains.Snapshot()
+			s.Steering.Orders = g.backendDrains.Snapshot()
 		},
 		Restore: func(g *Gateway, s *upgrade.Snapshot) {
-			g.backendDrains.Restore(s.Steering.Orders, s.Steering.BackEnds)
+			g.backendDrains.Restore(s.Steering.Orders)
 		},
 	}, {
 		stage: beforeClients, Snapshot: snapshotAdvert, Restore: restoreAdvert,

@@ -101,8 +101,8 @@ func TestClientsStayAtABackEndTakenBack(t *testing.T) {
 	if _, err := g.steering().UndrainBackEnd(one, ""); err != nil {
 		t.Fatal(err)
 	}
-	if _, left := g.backendDrains.Snapshot(); len(left) > 0 || g.backEndsOf()[0].Sessions != 1 {
-		t.Errorf("still drained: %+v; there are %+v", left, g.backEndsOf())
+	if b := g.backEndsOf()[0]; strings.HasPrefix(b.State, "drain") || b.Sessions != 1 {
+		t.Errorf("still drained: %+v", b)
 	}
 }
 

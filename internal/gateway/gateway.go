@@ -50,10 +50,10 @@ type Options struct {
 	Snapshot []byte           // Snapshot is the snapshot from the old process's Upgrade, or nil for a fresh start.
 	Commit   func()           // Commit is called at the point after which an upgrade can no longer roll back.
 
-	// CanRollBack reports whether an upgrade could still roll back to the old process. If not, Start continues without
-	// the listeners that it cannot open. nil means that it could.
-	CanRollBack func() bool
-	Missing     *missing.Resources // Missing tracks the resources that the process runs without. If it is nil, New creates one.
+	// IsRollback is set if Snapshot has come back from a failed upgrade. No other process can take the clients then, so
+	// Start continues without a port that it cannot open.
+	IsRollback bool
+	Missing    *missing.Resources // Missing tracks the resources that the process runs without. If it is nil, New creates one.
 
 	Resolver       *resolver.Resolver // Resolver resolves backends, members and tunnels. If it is nil, New creates one.
 	Reloads        admin.Reloads      // Reloads, if not nil, starts reloads and binary upgrades.

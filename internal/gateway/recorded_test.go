@@ -19,7 +19,7 @@ import (
 	"github.com/kzfast/kzfast/internal/util/panics"
 )
 
-// What processes of earlier releases leave is read as they meant it.
+// What a process of the latest release leaves is read as it was meant.
 func TestRecorded(t *testing.T) {
 	recorded.Test(t, recorded.Format{Name: "state", Write: func() []byte { return fullState(t) }, Read: func(b []byte) (any, error) {
 		s, err := upgrade.ReadSnapshot(b, "later", new(panics.Catcher))
@@ -32,8 +32,7 @@ func TestRecorded(t *testing.T) {
 			"state": s.State, "loop": loopLists(&l), "streams": l.StreamRows, "conversations": l.SessionRows, "services": l.ServiceRows, "background": s.Monitoring,
 		}, nil
 	}, Other: map[string]string{
-		"loop.4.0.Counts.LastFault": "its text is in Fault", "background.Counts.Requests.0.Counts.LastFault": "its text is in Fault",
-		"loop.4.1.Counts.LastFault": "its text is in Fault",
+		"loop.4.0.Counts.LastFault": "its text is in Fault",
 	}})
 }
 

@@ -60,13 +60,6 @@ func (r *Reload) DryRun(ctx context.Context) (*api.Forecast, error) {
 	return dryrun.Reload(ctx, r.old.forDryRun(), r.next.forDryRun(), r.next.migration)
 }
 
-// CheckNetwork fails if a new process would lack an address or an interface that it cannot inherit.
-func (r *Reload) CheckNetwork() error {
-	next := r.next.forDryRun()
-	plan := &dryrun.Plan{Blocked: next.BlockedAddresses(), Cluster: next.BlockedClusterPorts()}
-	return cmp.Or(next.ClusterPort.CheckAddress(), r.old.forDryRun().CheckAddresses(plan))
-}
-
 // Commit activates the new generation, and returns it once the sessions have moved, except those that are connecting to
 // a backend. If it fails, nothing has changed, and the new generation has been discarded. number identifies the reload
 // to operators.

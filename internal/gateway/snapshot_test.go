@@ -76,13 +76,11 @@ var notRestored = map[string]string{
 	"datagrams.KeptSocket.Interface":  "comes from the configuration",
 	"broadcast.KeptConnection.Length": "comes from the configuration",
 	"broadcast.KeptSubscriber.Since":  "is looked up in the feed, which a sample lacks",
-	"members.KeptMembers.Open":        "counts only for members that are there, and a sample has none",
 	"members.KeptMembers.Claims":      "counts only in a cluster without a key, and a sample has one",
 
 	"websocket.WebSocketSnapshot.Throttle": "needs a route with limits, see TestClientLimitsSurviveAReload in e2e",
 	"session.StreamSnapshot.Throttle":      "as that of a WebSocket",
 	"front.RelaySnapshot.Throttle":         "as that of a WebSocket",
-	"gateway.keptCounts.Requests":          "only release 1.2.0 and earlier write it; it is added to the tallies of a loop",
 	"gateway.keptCounts.Handshakes":        "run down with time, see package clientlimit",
 
 	"accept.KeptRequest.Admission": "needs a whole handshake, see TestQueuedHandshakesKeepTheirPlaceInAnUpgrade in e2e",
@@ -92,8 +90,7 @@ var notRestored = map[string]string{
 	"upstream.Snapshot.Tested":     "needs active checks, see TestUpgradeKeepsTheResultsOfActiveChecks in package upstream",
 	"upstream.Snapshot.Handshakes": "needs an endpoint of the pool, see TestStormEndsAlthoughItBeganBeforeAnUpgrade in package upstream",
 
-	"emulation.KeptOutlet.Receiving":       "follows from Out, see TestWSEWaitsForClientThatReadsAcrossAnUpgrade in package front",
-	"websocket.WebSocketSnapshot.Workload": "follows from Out and Done, see TestWorkloadSurvivesAnUpgrade in package proxy",
+	"emulation.KeptOutlet.Receiving": "follows from Out, see TestWSEWaitsForClientThatReadsAcrossAnUpgrade in package front",
 
 	"engine.KeptChunk.Sent":      "restoring drops the bytes that were sent",
 	"session.Counts.Buffered":    "a gauge, which conversations count anew",
@@ -308,7 +305,7 @@ func (g *generator) subjects() (*wire.State, *wire.Background) {
 
 	steering, target := &s.Steering, "ws://"+g.web.String()+"/echo"
 	steering.State, steering.Halted, steering.Off = balance.Up, []string{"halted"}, [][2]string{{g.balancer, target}}
-	if steering.BackEnds[0].Service, steering.BackEnds[0].URI = "http", g.backEndAt("http"); steering.Drain != nil {
+	if steering.Drain != nil {
 		steering.State = balance.Draining
 	}
 	steering.Down[0].Service = "http"
@@ -317,7 +314,6 @@ func (g *generator) subjects() (*wire.State, *wire.Background) {
 	s.Members.Lives[0].State = balance.Up
 
 	counts := &seen.Counts
-	counts.Requests = nil
 	counts.Refusals[0].Route, counts.Refusals[0].ByWhy = g.routeOf("ws"), slices.Repeat(counts.Refusals[0].ByWhy, int(front.NumReasons))
 	for _, returns := range counts.Returns {
 		returns.Returns, returns.Gaps = slices.Repeat(returns.Returns, int(resume.NumResults)), g.histogram()

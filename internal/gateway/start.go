@@ -227,7 +227,7 @@ func (g *Gateway) joinCluster(ctx context.Context) error {
 func (g *Gateway) listen() error {
 	if g.before != nil {
 		err := cmp.Or(g.listeners.Reserve(), g.management.CheckListenAddresses())
-		if err != nil && (g.opts.CanRollBack == nil || g.opts.CanRollBack()) {
+		if err != nil && !g.opts.IsRollback {
 			return err
 		}
 	}

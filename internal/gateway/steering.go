@@ -39,8 +39,8 @@ func (s *steering) StopService(name string) error { return s.running().services.
 // StartService implements [admin.Steering].
 func (s *steering) StartService(name string) error { return s.running().services.halt(name, false) }
 
-// Enable implements [admin.Steering]. The change is advertised to the balancers of all members, including those of
-// earlier releases. Enabling a target also readmits it if balancers were avoiding it for failing its clients.
+// Enable implements [admin.Steering]. The change is advertised to the balancers of all members.
+// Enabling a target also readmits it if balancers were avoiding it for failing its clients.
 func (s *steering) Enable(balancer, target string, enabled bool) error {
 	if !s.running().services.offers(balancer, target) {
 		return fmt.Errorf("this member has no target %s for the balancer %s; send the request to the member that offers it", target, balancer)

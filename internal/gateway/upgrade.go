@@ -17,6 +17,7 @@ import (
 	"github.com/kzfast/kzfast/internal/gateway/reload/upgrade"
 	wire "github.com/kzfast/kzfast/internal/gateway/reload/upgrade/gateway"
 	"github.com/kzfast/kzfast/internal/logs"
+	"github.com/kzfast/kzfast/internal/snapshot/formats"
 	"github.com/kzfast/kzfast/internal/util/fileutil"
 	"github.com/kzfast/kzfast/internal/util/missing"
 	"github.com/kzfast/kzfast/internal/util/resolver"
@@ -59,8 +60,11 @@ func PlanUpgrade(cfg *conf.Config, version string) (*dryrun.Plan, error) {
 
 // CheckUpgrade returns an error if the process cannot safely be replaced by the new binary that next describes.
 func (g *Gateway) CheckUpgrade(next *dryrun.Plan) error {
+	if err := formats.CheckTakeover(next.Release, next.Reads); err != nil {
+		return upgrade.TakeoverError(next.Release, g.opts.Version, err)
+	}
 	running := g.forDryRun()
-	return cmp.Or(running.CheckCertificates(next), upgrade.CheckResources(g.listeners.Engine, next), running.CheckAddresses(next))
+	return cmp.Or(running.CheckCertificates(next), upgrade.CheckResources(g.listeners.Engine), running.CheckAddresses(next))
 }
 
 // DryRun reports which clients an upgrade to next would close.

@@ -54,25 +54,8 @@ func checkCreatable(path string) error {
 	return nil // the file is created wherever the link leads
 }
 
-// CheckReader returns an error if a next process of release 1.6.0 or earlier might block or fail when it opens target.
-// That is the case for a named pipe without a reader, a named pipe that l cannot test because it does not have it open,
-// and a standard stream that cannot be opened by its path.
-func (l *Log) CheckReader(target string) error {
-	if !IsNamedPipe(target) && (target == stdout || standardStream(target) == nil) {
-		return nil
-	}
-	if IsNamedPipe(target) && l.AccessPipes()[target] == nil {
-		return fmt.Errorf("access log: the pipe %s is not open; start its reader, and reload with this release first", target)
-	}
-	f, err := os.OpenFile(target, accessFlags, 0)
-	if err != nil {
-		return fmt.Errorf("access log: %w; start the reader, or change <kz:access.log>", explainOpen(target, err))
-	}
-	return f.Close()
-}
-
-// IsNamedPipe reports whether the target of an access log is a named pipe.
-func IsNamedPipe(target string) bool { return hasType(target, fs.ModeNamedPipe) }
+// isNamedPipe reports whether the target of an access log is a named pipe.
+func isNamedPipe(target string) bool { return hasType(target, fs.ModeNamedPipe) }
 
 // IsSocket reports whether the target of an access log is a socket, such as syslog's, which cannot be opened.
 func IsSocket(target string) bool {
@@ -90,7 +73,7 @@ func explainOpen(path string, err error) error {
 	switch {
 	case IsSocket(path):
 		return fmt.Errorf("%w, as for a socket; to reach syslog, log to stdout or to a named pipe", err)
-	case errors.Is(err, syscall.ENXIO) && IsNamedPipe(path):
+	case errors.Is(err, syscall.ENXIO) && isNamedPipe(path):
 		return fmt.Errorf("%w, as for a pipe without a reader", err)
 	}
 	return err

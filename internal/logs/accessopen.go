@@ -21,7 +21,7 @@ const (
 // reader yet is not an error, and is opened in the background.
 func (o *accessOutput) start() error {
 	err := o.open()
-	if _, isStream := o.current(); err != nil && (isStream || IsNamedPipe(o.path)) {
+	if _, isStream := o.current(); err != nil && (isStream || isNamedPipe(o.path)) {
 		if err = CheckAccess(o.path); err == nil {
 			o.reopenInBackground()
 		}

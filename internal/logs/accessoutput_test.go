@@ -93,10 +93,9 @@ func TestReloadDoesNotWaitForTheReaderOfItsPipe(t *testing.T) {
 	if _, err := l.Access(path, false); err != nil {
 		t.Fatal(err)
 	}
-	if err := errors.Join(l.CheckReader(path), reader.Close()); err != nil {
-		t.Errorf("with a reader: %v", err)
+	if err := reader.Close(); err != nil {
+		t.Fatal(err)
 	}
-	testkit.Eventually(t, "the reader's end", func() bool { return errors.Is(l.CheckReader(path), syscall.ENXIO) })
 	if _, err := l.Access(path, false); err != nil {
 		t.Error(err)
 	}

@@ -8,7 +8,7 @@ import (
 	"github.com/kzfast/kzfast/internal/testutil/recorded"
 )
 
-// What operators have made of the log of an earlier release goes on in this one.
+// What operators have made of the log of the latest release goes on in this one.
 func TestRecorded(t *testing.T) {
 	recorded.Test(t, recorded.Format{Name: "state-of-log", Write: func() []byte {
 		var k kept

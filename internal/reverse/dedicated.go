@@ -25,11 +25,9 @@ type dedicatedTunnel struct {
 	in, out []byte // buffers for an incomplete datagram in each direction
 }
 
-// The optional interfaces that the carriers implement. A stream is not an ExtendedCarrier, because it can outlive the
-// socket of its link.
+// The optional interfaces that the carriers implement.
 var (
 	_ = []engine.SendingCarrier{(*dedicatedTunnel)(nil), (*stream)(nil)}
-	_ = []engine.ExtendedCarrier{(*dedicatedTunnel)(nil)}
 	_ = []engine.RetiringCarrier{(*stream)(nil)}
 	_ = []engine.NamingCarrier{(*waiter)(nil)}
 )

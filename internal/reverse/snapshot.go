@@ -112,12 +112,6 @@ func (c *tunnelConn) survivesReload() bool {
 	return ok
 }
 
-// IsExtended returns [engine.Kept.IsExtended] for the snapshot of the tunnel's socket.
-func (t *dedicatedTunnel) IsExtended() bool {
-	k, _ := t.conn.Socket.Keep()
-	return k.IsExtended()
-}
-
 // snapshot saves the connection in p and returns its state, or nil if the connection cannot be transferred.
 func (c *tunnelConn) snapshot(p session.Passage) *connSnapshot {
 	n, ok := p.Save(c.Socket)

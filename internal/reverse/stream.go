@@ -197,7 +197,7 @@ func (s *stream) Release(reset bool) {
 }
 
 // closedByReset is the payload of a typeClose frame for a stream that was aborted. Unlike a typeReset frame, it lets
-// the peer deliver its buffered data before the reset. Release 1.3.0 ignores the payload and sees a normal close.
+// the peer deliver its buffered data before the reset.
 const closedByReset = 1
 
 var _ engine.ResettingCarrier = (*stream)(nil)

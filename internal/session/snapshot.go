@@ -175,7 +175,6 @@ func (w *Worker) RestoreCounters(list []KeptTally, route func(number int) *Route
 	missing := make(map[counterName]int64)
 	heirs := make(map[counterName]*Tally)
 	for _, k := range list {
-		k.Counts.LastFault, k.Counts.LastFaultAt = nil, time.Time{} // Earlier releases saved a time without an error, so drop it.
 		if k.Fault != "" {
 			k.Counts.LastFault, k.Counts.LastFaultAt = errors.New(k.Fault), k.FaultAt
 		}
@@ -255,7 +254,7 @@ type RequestSnapshot struct {
 	Legacy, Upgrade, Close, Head bool
 	Carrier                      Carrier
 	CORS                         []byte
-	Renewed                      []byte // Renewed has the cookies that an authentication server has set (snapshot version 5).
+	Renewed                      []byte // Renewed has the cookies that an authentication server has set.
 
 	Took                      time.Duration // Took is how long the request has lasted so far.
 	Recorded                  bool          // The request goes into the access log, with the following fields.

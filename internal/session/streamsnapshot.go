@@ -67,10 +67,7 @@ func (s *Stream) Snapshot(p Passage) (any, bool) {
 	if s.message != nil {
 		k.Datagrams, k.Message = true, s.message.Keep()
 	}
-	k.Throttle, ok = SnapshotThrottle(s.t, p)
-	if !ok {
-		return nil, false
-	}
+	k.Throttle = SnapshotThrottle(s.t)
 	t := Unthrottled(s.t)
 	if d, framed := t.(*datagramStream); framed {
 		t, k.Framed, k.Part = d.Transport, true, slices.Clone(d.partial)

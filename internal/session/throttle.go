@@ -381,22 +381,21 @@ type ThrottleSnapshot struct {
 	Cursor               []byte // Cursor is the position among the frames, encoded by [wsproto.Cursor.Append].
 }
 
-// SnapshotThrottle returns the snapshot of t, or nil if t is no throttle or has no state to save. It reports false if t
-// holds input and the new process is too old to restore it.
-func SnapshotThrottle(t Transport, p Passage) (k *ThrottleSnapshot, ok bool) {
+// SnapshotThrottle returns the snapshot of t, or nil if t is no throttle or has no state to save.
+func SnapshotThrottle(t Transport) *ThrottleSnapshot {
 	th, ok := t.(*Throttle)
 	if !ok {
-		return nil, true
+		return nil
 	}
 	tracks := th.framing == Frames && th.ws == nil
 	if !th.waiting && !tracks {
-		return nil, true
+		return nil
 	}
-	k = &ThrottleSnapshot{Held: slices.Clone(th.held), Waiting: th.waiting, Paused: th.paused, EOF: th.eof, Framing: th.framing}
+	k := &ThrottleSnapshot{Held: slices.Clone(th.held), Waiting: th.waiting, Paused: th.paused, EOF: th.eof, Framing: th.framing}
 	if tracks {
 		k.Cursor = th.cursor.Append(nil)
 	}
-	return k, !th.waiting || CanReadSnapshot(p, 2)
+	return k
 }
 
 // Restore rebuilds the throttle around t after a binary upgrade. If k is nil, it calls [Entry.Throttled] with the

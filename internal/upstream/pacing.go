@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/internal/pacing"
-	"github.com/kzfast/kzfast/internal/upstream/outage"
 	"github.com/kzfast/kzfast/internal/util/unixsock"
 	"github.com/kzfast/kzfast/wsproto"
 )
@@ -259,48 +258,6 @@ func (q *waitQueue) OnRoom(p *pacing.Pacer) {
 		q.noteProgress(p)
 		q.serveAndUnlock(dispatchScope{onlyPacer: p})
 	}
-}
-
-// RejectPaced fails the clients that are queued for an overloaded backend with [outage.ErrBackedUp], now and until undo
-// is called. It prepares a rollback to a release without throttling, which would dial them all at once. Clients with
-// Request.HealthyOnly keep waiting.
-func (p *Pool) RejectPaced() (undo func()) {
-	q := &p.queue
-	q.rejectsPaced.Store(true)
-	var rejected []*waiter
-	q.mu.Lock()
-	for w := range q.all() {
-		if q.rejects(w) {
-			q.remove(w)
-			rejected = append(rejected, w)
-		}
-	}
-	q.mu.Unlock()
-	for _, w := range rejected {
-		w.notify()
-	}
-	return func() { q.rejectsPaced.Store(false) }
-}
-
-// HasQueuedHandshakes reports whether some clients have no connection yet to an endpoint whose listen queue has just
-// overflowed.
-func (p *Pool) HasQueuedHandshakes() bool {
-	const recently = 10 * time.Second // by then, any dial that the overflow has delayed has timed out
-	return p.HasPaced() && slices.ContainsFunc(p.Endpoints(), func(e *Endpoint) bool {
-		return time.Since(e.Pacing().Until) < recently && int64(e.Leases()) > e.Summary().Connections
-	})
-}
-
-// rejects reports whether the throttled client w must fail rather than wait, because [Pool.RejectPaced] is preparing a
-// rollback. If so, it sets w's error. The caller must hold q.mu.
-func (q *waitQueue) rejects(w *waiter) bool {
-	a := w.lease.Admission()
-	waitsForPacer := a.isPaced() || a.isHeldBack()
-	if !q.rejectsPaced.Load() || !waitsForPacer || w.lease.healthyOnly {
-		return false
-	}
-	w.err, w.lease.retry.err = outage.ErrBackedUp, outage.ErrBackedUp
-	return true
 }
 
 // HasPaced reports whether the service has ever throttled a client's connect or handshake to protect a backend.

@@ -24,9 +24,8 @@ type waitQueue struct {
 	framed atomic.Int64 // the number of waiters that come from a proxy service rather than an http.proxy
 	isHeld atomic.Bool  // no waiter is served, because an upgrade is still restoring the queue
 
-	hasPaced     atomic.Bool
-	rejectsPaced atomic.Bool              // throttled clients are rejected instead of queued; see Pool.RejectPaced
-	recovery     atomic.Pointer[recovery] // non-nil while clients are delayed because a frozen backend has just resumed
+	hasPaced atomic.Bool
+	recovery atomic.Pointer[recovery] // non-nil while clients are delayed because a frozen backend has just resumed
 
 	mu         sync.Mutex // guards the fields below
 	lanes      [numLanes]lane
@@ -71,7 +70,7 @@ func (q *waitQueue) count(w *waiter, delta int64) {
 
 func (q *waitQueue) enqueue(w *waiter) {
 	q.mu.Lock()
-	if q.rejects(w) || q.hasNoRoomOnHold(w) {
+	if q.hasNoRoomOnHold(w) {
 		q.mu.Unlock()
 		w.notify()
 		return

@@ -97,32 +97,6 @@ func (l *Lease) URI() string {
 	return l.Backend().URI
 }
 
-// ViewSnapshot saves the endpoints' health for the pool's view: the internal WebSocket proxy that shares the pool, and
-// knows its backends under other URIs. A rollback to release 1.3.0 or earlier needs this second snapshot, because that
-// proxy has a pool of its own there.
-func (p *Pool) ViewSnapshot() *Snapshot {
-	s, _ := p.Snapshot()
-	s.Stats, s.Handshakes = nil, nil
-	for _, list := range [][]EndpointSnapshot{s.Places, s.Tested} {
-		for i := range list {
-			list[i].URI = p.backendAt(list[i].URI).viewURI
-		}
-	}
-	return s
-}
-
-// RestoreView marks the endpoints down that were down before a binary upgrade, according to s, the snapshot of the
-// internal WebSocket proxy that shares the pool. It must be called before Start.
-func (p *Pool) RestoreView(s *Snapshot) {
-	var down []EndpointSnapshot
-	for _, e := range s.Places {
-		if b := p.backendAt(e.URI); b != nil {
-			down = append(down, EndpointSnapshot{b.URI, e.Addr})
-		}
-	}
-	p.Restore(&Snapshot{Places: down})
-}
-
 // mayServeOtherKind reports whether a queued client of the other service that shares the pool (see [View]) could get an
 // endpoint, although the waiter blocked could not. The two services can have separate limits, and differ in whether
 // they accept an endpoint that is down. The caller must hold q.mu.

@@ -10,7 +10,7 @@ import (
 	"github.com/kzfast/kzfast/internal/testutil/recorded"
 )
 
-// Operators who have logged in at an earlier release stay logged in.
+// Operators who have logged in at the latest release stay logged in.
 func TestRecorded(t *testing.T) {
 	o, now := newPasses([][]byte{[]byte("0123456789abcdef")}, nil), time.Unix(1_800_000_000, 0)
 	recorded.Test(t, recorded.Format{Name: "operator-cookie", Write: func() []byte {

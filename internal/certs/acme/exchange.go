@@ -15,7 +15,6 @@ type request struct {
 	Host      string           `json:"host,omitempty"` // empty for all
 	Versions  map[string]int64 `json:"versions,omitempty"`
 
-	// Members that run release 1.4.0 neither send nor read the following fields, so the fields may be empty.
 	Obtained  map[string]int64    `json:"obtained,omitempty"` // breaks ties between equal versions
 	Schedules map[string]schedule `json:"schedules,omitempty"`
 }
@@ -37,7 +36,7 @@ type response struct {
 	Claim     string            `json:"claim,omitempty"`   // the member's rank, if it claims the requested host
 	Loading   bool              `json:"loading,omitempty"` // the member has not read its certificate directory yet
 
-	Schedules map[string]schedule `json:"schedules,omitempty"` // absent in release 1.4.0
+	Schedules map[string]schedule `json:"schedules,omitempty"`
 }
 
 // maxBundles keeps a response to about a megabyte.

@@ -32,7 +32,7 @@ func sampleManager(respond func([]byte) []byte) *Manager {
 	return m
 }
 
-// The challenges and the revision in the adverts of earlier releases are understood.
+// The challenges and the revision in the adverts of the latest release are understood.
 func TestRecordedChallenges(t *testing.T) {
 	recorded.Test(t, recorded.Format{Name: "acme-challenges", Write: func() []byte {
 		m := New(Options{})

@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"maps"
 	"os"
 	"os/exec"
 	"strings"
@@ -24,7 +23,7 @@ import (
 const preflightTimeout = 30 * time.Second
 
 // PreflightFlag is the command-line flag that makes kzfast call [Preflight]. Its value is the snapshot format of the
-// running process.
+// running process, or 1 from release 1.9.0, which writes version 5.
 const PreflightFlag = "rehearse"
 
 // A configError is the error for an invalid configuration. Its text is the output of 'kzfast check'.
@@ -68,16 +67,6 @@ func runPreflight(ctx context.Context, program string, o Options) (*dryrun.Plan,
 		return nil, fmt.Errorf("%s is not a kzfast binary that can take over", program)
 	}
 	return next, nil
-}
-
-// checkVariables returns an error if the new binary would ignore an environment variable that affects the running
-// gateway.
-func checkVariables(next *dryrun.Plan, o Options) error {
-	if next.Release == o.Version { // skip the check: a development build may already read the next release's variables
-		return nil
-	}
-	o.Reading.Files = maps.Clone(next.Config)
-	return check.RollbackVariables(o.Config, o.Reading, o.Variables, next.Release)
 }
 
 // reasonIn returns the line of a program's error output that says why it failed: the first line, or the last if the

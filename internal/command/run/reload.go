@@ -223,10 +223,7 @@ func (r *reloader) replace(ctx context.Context, g *gateway.Gateway, q request, v
 		r.try(next.Config)
 	}
 	if err == nil {
-		err = cmp.Or(g.CheckUpgrade(next), checkVariables(next, r.options))
-	}
-	if err == nil {
-		err = r.checkOlder(ctx, next)
+		err = g.CheckUpgrade(next)
 	}
 	if err != nil {
 		return err

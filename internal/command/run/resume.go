@@ -72,7 +72,7 @@ func (r *reloader) reloadIfChanged(cfg *conf.Config) {
 func (r *reloader) takeOver(ctx context.Context, cfg *conf.Config, before *takeover.Received, state upgrade.Summary) (g *gateway.Gateway, err error) {
 	o := r.gatewayOptions()
 	o.Snapshot, o.Commit, o.RollbackReason = before.State, before.Commit, before.Why
-	o.CanRollBack = func() bool { return !before.Returned && (!state.FromOlder || olderCanResume(cfg)) }
+	o.IsRollback = before.Returned
 	if path, json := accessLogOf(cfg); path != "" {
 		before.Share(path)
 		o.Access = r.logs.ResumeAccess(path, json, state.AccessLogPipe(path))

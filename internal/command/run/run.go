@@ -33,8 +33,6 @@ type Options struct {
 	Profiles  string // where to serve Go profiles: a loopback address or unix:PATH; "" disables them
 	// Timestamps is the default of kz:log.timestamps.
 	Timestamps bool
-	// Variables are the environment variables that have set flags, with their values.
-	Variables map[string]string
 	// Generate sets Config and Reading for a gateway without a file, and is nil for one with a file. It may read and
 	// write files, so a process that inherits the result does not call it.
 	Generate func(*Options) error

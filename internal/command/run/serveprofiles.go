@@ -8,17 +8,13 @@ import (
 	"net"
 	"net/http"
 	"os"
-	"path/filepath"
 	"strings"
 	"sync"
 	"syscall"
 	"time"
 
-	"golang.org/x/sys/unix"
-
 	"github.com/kzfast/kzfast/internal/util/missing"
 	"github.com/kzfast/kzfast/internal/util/profiles"
-	"github.com/kzfast/kzfast/internal/util/unixsock"
 )
 
 // A profileServer serves /debug/pprof/ on a loopback host:port or on unix:PATH, since profiles are too sensitive to
@@ -85,7 +81,7 @@ func (p *profileServer) reopen(resources *missing.Resources) {
 	}))
 }
 
-// removeStale removes a socket file that nobody listens on, as older releases leave behind at their exec.
+// removeStale removes a socket file that nobody listens on, as a killed process leaves behind.
 func (p *profileServer) removeStale() {
 	if info, err := os.Lstat(p.address); p.network != "unix" || err != nil || info.Mode().Type() != os.ModeSocket {
 		return
@@ -116,27 +112,6 @@ func (p *profileServer) close() {
 		}))
 	}
 	p.server, p.listener = nil, nil
-}
-
-// checkReopen returns an error if the server could not listen on its address again after close.
-func (p *profileServer) checkReopen() error {
-	if p == nil {
-		return nil
-	}
-	p.mu.Lock()
-	isOpen := p.server != nil
-	p.mu.Unlock()
-	if !isOpen {
-		return fmt.Errorf("--pprof: %s cannot be opened; free that address", p.address)
-	}
-	if p.network != "unix" || unixsock.IsAbstract(p.address) {
-		return nil
-	}
-	dir := filepath.Dir(p.address)
-	if err := unix.Faccessat(unix.AT_FDCWD, dir, unix.W_OK|unix.X_OK, unix.AT_EACCESS); err != nil {
-		return fmt.Errorf("--pprof: %s: %w; let the gateway write to that directory", dir, err)
-	}
-	return nil
 }
 
 func loopback(addr string) error {

@@ -9,7 +9,7 @@ import (
 	"github.com/kzfast/kzfast/internal/testutil/recorded"
 )
 
-// What members of earlier releases tell of their clients is understood.
+// What members of the latest release tell of their clients is understood.
 func TestRecordedCache(t *testing.T) {
 	came := &CachedLogin{Key: CacheKey{1}, User: "joe", Roles: []string{"TRADER", "ADMIN"}, Ends: time.Unix(1700000000, 0)}
 	recorded.Test(t, recorded.Format{Name: "logins", Write: func() []byte {

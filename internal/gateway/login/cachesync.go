@@ -83,7 +83,7 @@ func (c *Cache) beginRound(members []cluster.Member) (synced, unsynced []string,
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for _, m := range members {
-		if m.Self || m.Writes == "" { // early releases announce no formats, and do not understand updates
+		if m.Self {
 			continue
 		}
 		o := c.remotes[m.ID]

@@ -11,7 +11,7 @@ import (
 	"github.com/kzfast/kzfast/internal/testutil/testkit"
 )
 
-// Members of earlier releases say who a relayed client is.
+// Members of the latest release say who a relayed client is.
 func TestRecorded(t *testing.T) {
 	v, now, request := NewVouchers([][]byte{[]byte("0123456789abcdef")}), time.Unix(1_800_000_000, 0), []byte("request")
 	recorded.Test(t, recorded.Format{Name: "relayed-client", Write: func() []byte {

@@ -48,14 +48,6 @@ func (m Port) Binds() (list []netip.AddrPort) {
 	return list
 }
 
-// CheckAddress returns an error if the host has lost the member's advertised address and has no other to advertise.
-func (m Port) CheckAddress() error {
-	if lost := m.joining.LostAddress(); lost.IsValid() {
-		return fmt.Errorf("%s: this host no longer has the address %s, and no other to advertise; restore it", m.Config.Cluster.Pos, lost)
-	}
-	return nil
-}
-
 // loopbackAlarm returns an alarm if this member has no peers and its cluster host name resolves to a loopback address.
 func (m *Members) loopbackAlarm() []api.Trouble {
 	if m.loopbackCause == "" || !m.Alone() {

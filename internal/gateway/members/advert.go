@@ -22,13 +22,12 @@ type Advert struct {
 
 	Probes ReadinessProbes // by which load balancers ask for the state
 
-	Full    atomic.Bool // there is no room for another client
-	mu      sync.Mutex
-	state   balance.State
-	off     map[[2]string]bool // balance and accept URIs to which balancers send no clients for now
-	last    *balance.Advert
-	since   time.Time // of its state
-	avoided int       // entries of last; see balance.Entry.IsAvoided
+	Full  atomic.Bool // there is no room for another client
+	mu    sync.Mutex
+	state balance.State
+	off   map[[2]string]bool // balance and accept URIs to which balancers send no clients for now
+	last  *balance.Advert
+	since time.Time // of its state
 }
 
 // tells is the state that others hear of. mu is held.
@@ -92,20 +91,10 @@ func (a *Advert) advertise() {
 	if before == nil || before.State != state {
 		a.since = time.Now()
 	}
-	a.last, a.avoided = now, a.table.MarkAvoided(now)
+	a.last = now
 	a.table.Set(a.member, now)
 	a.listing.offer(before, now)
 	a.send(now.Append(nil))
-}
-
-// republishVerdicts logs the verdicts that have changed, and tells everybody if they concern a target of ours.
-func (a *Advert) republishVerdicts() {
-	a.listing.logVerdicts()
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	if a.state == balance.Up && a.last != nil && a.table.MarkAvoided(&balance.Advert{Entries: slices.Clone(a.last.Entries)}) != a.avoided {
-		a.advertise()
-	}
 }
 
 // republishLoad puts our own count into our own table.

@@ -69,7 +69,7 @@ func (m *Members) reportLoad(l Load) {
 			b = m.appendShare(b)
 			m.Joined.Load(m.Table.AppendHealthReport(b, l.settle(), cluster.MaxLoad-len(b)))
 			if m.Table.Assess() {
-				m.Own.republishVerdicts()
+				m.Own.listing.logVerdicts()
 			}
 			m.Own.republishLoad(uint32(n))
 			m.rebalancer.releaseFollowers(m, l.Workers)

@@ -8,7 +8,7 @@ import (
 	"github.com/kzfast/kzfast/internal/testutil/recorded"
 )
 
-// Members of earlier releases say how many clients they have.
+// Members of the latest release say how many clients they have.
 func TestRecorded(t *testing.T) {
 	recorded.Test(t, recorded.Format{Name: "load", Write: func() []byte {
 		return new(balance.Arrivals).Append(binary.AppendUvarint(nil, 15_000))

@@ -13,7 +13,6 @@ type KeptMembers struct {
 	Lives  []keptOther
 	Names  []resolver.KeptName // resolved host names of backends and of the members' client ports
 	Claims []resolver.KeptName
-	Open   []string // unused; releases up to 1.7.0 list the members with an open client port here
 }
 
 // A keptOther is the snapshot of an [other].
@@ -49,6 +48,4 @@ func (m *Members) Restore(k *KeptMembers) {
 		m.others[l.ID] = &other{instance: l.Instance, name: cmp.Or(l.Name, l.ID), state: l.State, since: l.Since, unlinked: l.Unlinked}
 	}
 	m.replayAdverts()
-	// The snapshot of an earlier release may still list this member's predecessor.
-	m.forgetReplaced(m.Config.Cluster.MemberName)
 }

@@ -57,8 +57,7 @@ func (m *Migration) checkOtherRoutes(w *session.Worker, c session.Session, s *su
 }
 
 // hasPassedOwner reports whether c already passed the rules of r when it connected, although another route serves it.
-// That happens if a backend might interpret its path as one of r. If r requires a login, c must also be logged in,
-// which release 1.5.0 did not enforce.
+// That happens if a backend might interpret its path as one of r. If r requires a login, c must also be logged in.
 func hasPassedOwner(w *session.Worker, c session.Session, r *front.Route) bool {
 	isSame := func(o *session.Route) bool { return o.Accept == r.Accept }
 	if !slices.ContainsFunc(session.OwnersOf(c), isSame) {

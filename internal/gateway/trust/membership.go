@@ -77,8 +77,8 @@ func sign(template, parent *x509.Certificate, key ed25519.PrivateKey) *x509.Cert
 	return template
 }
 
-// ConfigureClient makes relays that use config present a member certificate. Listeners that do not request one, such as
-// those of older releases, get the certificate that config already had.
+// ConfigureClient makes relays that use config present a member certificate. Listeners that do not request one
+// get the certificate that config already had.
 func (m *Membership) ConfigureClient(config *tls.Config) {
 	if m == nil {
 		return

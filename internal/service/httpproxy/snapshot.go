@@ -29,14 +29,14 @@ type RequestSnapshot struct {
 	Unsent  []byte         // Unsent is the buffered request, if there is no connection yet.
 	Queued  time.Duration  // Queued is the time since the request was first queued, or 0 if it never was.
 
-	QueuedAt time.Time // QueuedAt is when it was queued, from upstream.WaitStartToWallClock. Releases up to 1.7.0 lack it.
+	QueuedAt time.Time // QueuedAt is when it was queued, from upstream.WaitStartToWallClock.
 
 	Key, Pin   uint64 // Key and Pin select the backend; see upstream.Request.
 	NewSession bool
 
 	Reused, Sent, Stalled bool
 	// Own is set if NTLM or Negotiate ties the connection to one client. It is also set for an unsent request that uses
-	// one of these schemes, because releases up to 1.6.0 rely on that when they read the snapshot.
+	// one of these schemes.
 	Own bool
 
 	Host      []byte
@@ -47,7 +47,7 @@ type RequestSnapshot struct {
 	Redirect  string // Redirect is the URL of the redirect being followed, or "".
 	Redirects int
 	Trailers  *TrailersSnapshot
-	Buffer    *BufferSnapshot // Buffer is the buffered request body, or nil. It exists since snapshot version 5.
+	Buffer    *BufferSnapshot // Buffer is the buffered request body, or nil.
 
 	Held                                           []byte // Held is an incomplete response head.
 	Body                                           http1.KeptBody
@@ -92,9 +92,6 @@ func (c requestHandler) Snapshot(p session.Passage) (_ any, ok bool) {
 		k.Trailers = &TrailersSnapshot{c.trailers.body.Keep(), slices.Clone(c.trailers.line)}
 	}
 	if c.buffer != nil {
-		if !session.CanReadSnapshot(p, 5) {
-			return nil, false
-		}
 		k.Buffer = c.buffer.snapshot()
 	}
 	if !c.connected {

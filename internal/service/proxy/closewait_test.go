@@ -162,22 +162,13 @@ func TestEndKeepsItsCloseTimeoutAfterAnEarlyAnswer(t *testing.T) {
 
 func TestWorkloadSurvivesAnUpgrade(t *testing.T) {
 	const messages = 20
-	asRelease := func(workload time.Duration) func(*session.Snapshot, *websocket.WebSocketSnapshot) {
-		return func(client *session.Snapshot, backend *websocket.WebSocketSnapshot) {
-			client.Done = session.Workload{}
-			backend.In, backend.Out, backend.Done, backend.Workload = session.Volume{}, session.Volume{}, session.Workload{}, workload
-		}
-	}
 	for name, tt := range map[string]struct {
 		idle            time.Duration
-		edit            func(client *session.Snapshot, backend *websocket.WebSocketSnapshot)
 		client, backend time.Duration // their extra time
 	}{
-		"just sent":     {client: 2 * time.Second, backend: 20 * time.Second},
-		"half done":     {idle: 10 * time.Second, backend: 10 * time.Second},
-		"long ago":      {idle: time.Hour},
-		"release 1.6.0": {idle: 10 * time.Second, edit: asRelease(10 * time.Second), client: 2 * time.Second, backend: 10 * time.Second},
-		"release 1.5.0": {idle: time.Hour, edit: asRelease(0), client: 2 * time.Second, backend: 20 * time.Second},
+		"just sent": {client: 2 * time.Second, backend: 20 * time.Second},
+		"half done": {idle: 10 * time.Second, backend: 10 * time.Second},
+		"long ago":  {idle: time.Hour},
 	} {
 		for side, extra := range map[string]time.Duration{"client": tt.client, "backend": tt.backend} {
 			t.Run(name+"/"+side, func(t *testing.T) {
@@ -193,9 +184,6 @@ func TestWorkloadSurvivesAnUpgrade(t *testing.T) {
 				next, p := newWebSocketRig(t), new(passage)
 				about, _ := r.w.Snapshot(client, p)
 				kept := looptest.Carried(t, about.What).(*websocket.WebSocketSnapshot)
-				if tt.edit != nil {
-					tt.edit(about, kept.Receiver.(*PairSnapshot).Far.(*websocket.WebSocketSnapshot))
-				}
 				kept.Continue(next.w, about, &session.Route{Service: next.s}, p)
 				far.Conn, near.Conn = p.Conns[0], p.Conns[1]
 

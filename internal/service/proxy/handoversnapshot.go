@@ -21,8 +21,7 @@ type HandoverSnapshot struct {
 	Answer  bool          // A message from the backend has been forwarded in part.
 	Since   time.Duration // Since is how long the client has been waiting, or else connected.
 
-	// QueuedAt is when the wait began, from upstream.WaitStartToWallClock. It is zero for a connected client, and in
-	// releases up to 1.7.0.
+	// QueuedAt is when the wait began, from upstream.WaitStartToWallClock. It is zero for a connected client.
 	QueuedAt time.Time
 
 	Sent, From   uint64 // Sent counts the messages sent to the backend. From numbers the oldest message saved for replay.

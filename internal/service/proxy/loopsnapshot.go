@@ -56,8 +56,6 @@ func (s *Service) SnapshotLoopState(w *session.Worker, pass session.Passage) any
 		k.BackEnds = outage.Snapshot(s.stats())
 		if s.ownsPool() {
 			k.Places, k.Gone = s.upstreams.Snapshot()
-		} else {
-			k.Places = s.upstreams.ViewSnapshot()
 		}
 		k.Moves = s.handovers.snapshot()
 	}
@@ -78,12 +76,8 @@ func (s *Service) RestoreLoopState(w *session.Worker, snapshot any, pass session
 		s.restoreIdleConn(w, &k.Prepared[i], pass)
 	}
 	outage.Restore(s.stats(), k.BackEnds)
-	switch {
-	case k.Places == nil:
-	case s.ownsPool():
+	if k.Places != nil && s.ownsPool() {
 		s.upstreams.Restore(k.Places)
-	default:
-		s.upstreams.RestoreView(k.Places)
 	}
 	if k.Moves != nil {
 		s.handovers.restore(k.Moves)

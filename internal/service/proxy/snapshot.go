@@ -95,11 +95,7 @@ func (p *pair) snapshot(pass session.Passage) (k PairSnapshot, ok bool) {
 	if q := p.handshake; q != nil && q.clientRequest != nil {
 		k.Request = q.snapshot()
 	}
-	keepsHandover := p.handover != nil
-	if keepsHandover && websocket.Deflates(p.backend) {
-		keepsHandover = session.CanReadSnapshot(pass, websocket.DeflateSnapshot)
-	}
-	if keepsHandover {
+	if p.handover != nil {
 		k.Trip = p.handover.snapshot(p)
 	} else {
 		k.WaitUntil = p.lease.Admission().SnapshotWaitDeadline()
@@ -131,9 +127,6 @@ func (s *Service) Continue(ch session.Channel, snapshot any, pass session.Passag
 	}
 	p := s.restorePair(ch.Worker(), k)
 	p.client = ch
-	if k.Stream == nil && isBytes(ch) { // Releases up to 1.7.0 did not measure a stream's traffic, so assume that a transfer is in progress.
-		newByteStream(p).traffic.markTransfer(p.w.Ticks())
-	}
 	if !p.updatePreamble(ch) {
 		ch.Close(wsproto.CodePolicyViolation, "")
 		return nil

@@ -79,7 +79,7 @@ func (k *KeptOutlet) goOn(o *output, ch awaiting, h session.Handler, r *session.
 		}
 		wait := o.w.DetachTimeout
 		if k.Waits != 0 {
-			wait = timeLeft(session.TicksOf(k.Waits)) // release 1.6.0 writes the wrapped difference
+			wait = k.Waits
 		}
 		o.await(l, ch, wait)
 		l.MoveToFront(o.listed) // the latest conversation was kept first

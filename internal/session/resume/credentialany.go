@@ -10,7 +10,7 @@ import (
 
 // With kz:client.credentials set to "any", a resume request must repeat the login headers of the first request, and any
 // one of its cookies whose value looks random, whatever its name. Each such cookie is stored as a separate alternative
-// in [Credentials]. Release 1.4.0 understands that form too, so a rollback to it keeps the rule in force.
+// in [Credentials].
 
 const (
 	maxLoginHeaders = 8 // the most login headers of one request that are recorded

@@ -227,7 +227,7 @@ func (o *owner) upgrade(restore func(*session.Snapshot, session.Passage)) []*loo
 		}
 		all = append(all, about)
 	}
-	for about := range o.Lingering(p) {
+	for about := range o.Lingering() {
 		all = append(all, about)
 	}
 	service := o.service

@@ -20,7 +20,7 @@ const (
 	mcpCaller                       // an MCP client that awaits the response to a POST, and resumes it with a GET
 	primedMCPCaller                 // like mcpCaller, and also accepts an initial event without data
 	primedMCPListener               // reads the only GET stream of its MCP session, and accepts an event without data
-	mcpListener                     // like primedMCPListener, but needs data in every event; standardReader to release 1.4.0
+	mcpListener                     // like primedMCPListener, but needs data in every event
 )
 
 func (r Reader) isMCPListener() bool { return r == mcpListener || r == primedMCPListener }
@@ -41,7 +41,7 @@ type Terms struct {
 	DecodesGzip bool // the client decompresses a gzip body itself
 	MCPSession  MCPSession
 
-	FollowsRedirect bool // the client understands [HideRedirect]; absent from snapshots of release 1.4.0
+	FollowsRedirect bool // the client understands [HideRedirect]
 }
 
 // Read fills in t from a request of the given user, reusing t's memory. o is nil for a service without resumption.

@@ -112,7 +112,7 @@ func parseByteResume(id ID, header []byte) Request {
 const eventIDPrefix = "kz."
 
 // appendEventID appends the event ID for a client that has received count events. forCall (see [Request.ForCall]) is
-// encoded as a leading zero in the count, so that members that run release 1.3.0 can still parse the ID.
+// encoded as a leading zero in the count.
 func appendEventID(dst []byte, id ID, secret *Secret, count uint64, forCall bool) []byte {
 	dst = append(id.append(append(dst, eventIDPrefix...)), '.')
 	if dst = append(secret.append(dst), '.'); forCall {

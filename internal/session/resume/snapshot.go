@@ -26,9 +26,6 @@ func init() {
 	columns.Register("resumable stream", new(StreamSnapshot))
 }
 
-// snapshotVersion is the first snapshot version that supports resumable sessions.
-const snapshotVersion = 3
-
 // A CoreSnapshot is the snapshot of a [core].
 type CoreSnapshot struct {
 	Key    uint64
@@ -37,7 +34,7 @@ type CoreSnapshot struct {
 	Grace  time.Duration
 	Window int
 
-	Credentials Credentials // absent from snapshots of release 1.3.0
+	Credentials Credentials
 
 	Waits        bool
 	Waited, Left time.Duration
@@ -101,9 +98,6 @@ type SocketSnapshot struct {
 
 // Snapshot implements [session.Session].
 func (s *Socket) Snapshot(p session.Passage) (_ any, ok bool) {
-	if !session.CanReadSnapshot(p, snapshotVersion) || s.is(deflated) && !session.CanReadSnapshot(p, websocket.DeflateSnapshot) {
-		return nil, false
-	}
 	k := &SocketSnapshot{
 		Core: s.snapshot(), Protocol: s.Protocol(), Mover: s.Worker().MoveTokenOf(s),
 		Out: s.out.Snapshot(), Acked: s.acked, Taken: s.taken, Unsent: s.unsent, Owed: s.owed,
@@ -187,15 +181,12 @@ type StreamSnapshot struct {
 	MissedLineStart bool
 	Acknowledges    bool
 	Unacked         uint32
-	MCPSession      MCPSession // absent from snapshots of release 1.4.0
-	Signer          signer     // absent from snapshots of release 1.4.0
+	MCPSession      MCPSession
+	Signer          signer
 }
 
 // Snapshot implements [session.Session].
 func (s *Stream) Snapshot(p session.Passage) (_ any, ok bool) {
-	if !session.CanReadSnapshot(p, snapshotVersion) {
-		return nil, false
-	}
 	k := s.snapshotAlone()
 	if s.link != nil {
 		if request, ok := s.link.Snapshot(p); ok {
@@ -236,13 +227,9 @@ func (l *streamLink) Snapshot(session.Passage) (any, bool) { return nil, true }
 // [session.Snapshot].Busy.
 func (k *StreamSnapshot) Busy() bool { return k.Source != nil }
 
-// Lingering yields the snapshot and the route of each stream that has ended but can still be resumed. It yields nothing
-// if the next binary cannot restore streams.
-func (t *Table) Lingering(p session.Passage) iter.Seq2[*session.Snapshot, *session.Route] {
+// Lingering yields the snapshot and the route of each stream that has ended but can still be resumed.
+func (t *Table) Lingering() iter.Seq2[*session.Snapshot, *session.Route] {
 	return func(yield func(*session.Snapshot, *session.Route) bool) {
-		if !session.CanReadSnapshot(p, snapshotVersion) {
-			return
-		}
 		for _, stream := range t.streams {
 			if !stream.isWaiting(lingering) {
 				continue

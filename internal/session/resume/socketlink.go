@@ -245,8 +245,7 @@ func (s *Socket) attach(c *candidate, count uint64) {
 }
 
 // sendContinue accepts a resume request, and tells the client how many of its messages were delivered. A leading zero
-// in that count says that the service has closed, so that the client keeps its messages for the next session. A
-// separate field would break the Go client of release 1.3.0.
+// in that count says that the service has closed, so that the client keeps its messages for the next session.
 func (s *Socket) sendContinue() {
 	text := append(appendSecretTag(s.table.scratch[:0], letterContinue, &s.secret), ' ')
 	if s.State == session.StateClosing {

@@ -134,10 +134,6 @@ func Deflates(backend session.Channel) bool {
 	return s != nil && s.isBackend() && s.extra.dialed.deflates
 }
 
-// DeflateSnapshot is the first snapshot format version that can hold compressed backend messages in a replay buffer. A
-// release that reads only older versions would replay them as uncompressed messages.
-const DeflateSnapshot = 5
-
 func (c *compression) release() {
 	buffers.Put(c.message)
 	c.message = nil

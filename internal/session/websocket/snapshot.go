@@ -1,8 +1,6 @@
 package websocket
 
 import (
-	"cmp"
-	"math"
 	"slices"
 	"time"
 
@@ -42,9 +40,8 @@ type WebSocketSnapshot struct {
 	Closing   *Closing
 
 	// In and Out count the traffic of a backend connection. A client's traffic is in [session.Snapshot].
-	In, Out  session.Volume
-	Done     session.Workload // Done estimates how long the backend has spent processing what it was sent.
-	Workload time.Duration    // Workload is the backend's remaining work, for release 1.6.0, which lacks Done.
+	In, Out session.Volume
+	Done    session.Workload // Done estimates how long the backend has spent processing what it was sent.
 }
 
 // A CompressionSnapshot is the snapshot of the incomplete compressed messages from and to a client.
@@ -54,7 +51,7 @@ type CompressionSnapshot struct {
 	Message []byte
 	Begun   bool // The current outgoing message is being compressed.
 	Part    []byte
-	InFrame bool // The service has sent only a part of a frame. Releases up to 1.7.0 lack this field.
+	InFrame bool // The service has sent only a part of a frame.
 }
 
 // An ExtensionSnapshot saves the state of KAAZING's ping-pong and idle-timeout WebSocket extensions for a binary
@@ -90,7 +87,7 @@ func (s *Conn) Snapshot(p session.Passage) (any, bool) {
 		}
 		if x.deflate != nil {
 			k.Deflate = x.deflate.snapshot()
-			k.InFrame = k.InFrame && !k.Deflate.InFrame // Clear the flag that holdClose sets, which older releases would misread.
+			k.InFrame = k.InFrame && !k.Deflate.InFrame // Clear the flag that holdClose sets.
 		}
 		if x.ext != nil {
 			k.Extension = x.ext.snapshot(w)
@@ -98,7 +95,6 @@ func (s *Conn) Snapshot(p session.Passage) (any, bool) {
 		if x.dialed != nil {
 			k.Mask, k.State, k.Deflates = x.dialed.mask, s.State, x.dialed.deflates
 			k.In, k.Out, k.Done = s.In, s.Out.Volume(), s.Out.Done(w, session.BackendSide)
-			k.Workload = s.Out.Workload(w, session.BackendSide).Total()
 		}
 	}
 	var ok bool
@@ -114,10 +110,7 @@ func (s *Conn) Snapshot(p session.Passage) (any, bool) {
 			return nil, false
 		}
 	}
-	k.Throttle, ok = session.SnapshotThrottle(s.t, p)
-	if !ok {
-		return nil, false
-	}
+	k.Throttle = session.SnapshotThrottle(s.t)
 	if job := s.pendingInflation(); job != nil && k.Throttle != nil {
 		k.Throttle.Held = append(job.frame(), k.Throttle.Held...)
 	}
@@ -213,17 +206,12 @@ func (k *WebSocketSnapshot) RestoreBackendConn(w *session.Worker, d *session.Dia
 	p.Continue(k.Transport, func(t session.Transport) session.Handler {
 		s := &Conn{Entry: w.BackendEntry(), t: t, recv: recv, extra: &extra{dialed: &dialed{Dialing: d, mask: k.Mask, deflates: k.Deflates}}}
 		s.State, s.In = k.State, k.In
-		s.Out.Restore(w, session.BackendSide, cmp.Or(k.Out, k.unreadMessages()), k.Done)
+		s.Out.Restore(w, session.BackendSide, k.Out, k.Done)
 		k.restore(s)
 		backend = s
 		return s
 	})
 	return backend
-}
-
-// unreadMessages converts k.Workload into an equivalent number of messages, for a snapshot that lacks the counters.
-func (k *WebSocketSnapshot) unreadMessages() session.Volume {
-	return session.Volume{Messages: uint64(math.Ceil(k.Workload.Seconds() * session.BackendMessagesPerSecond))}
 }
 
 // restore restores the state that the connections of clients and backends have in common.

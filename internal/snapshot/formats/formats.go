@@ -10,10 +10,14 @@
 //   - For any other change, raise Reads: this release reads the new version but still writes the old one, and the
 //     next release writes the new one. Each release can then be rolled out member by member, and rolled back.
 //
-// testdata holds what released programs wrote.
+// testdata holds what the latest release wrote.
 package formats
 
-import "fmt"
+import (
+	"fmt"
+	"slices"
+	"strings"
+)
 
 // A Format is an encoding that other releases read.
 type Format struct {
@@ -36,9 +40,34 @@ var (
 var Tunnel = Format{"tunnels", 1, 1}
 
 // State is the format of the snapshot that a process hands to its successor in a reload. It is encoded with gob, which
-// identifies fields by name. Versions 2 to 5 each support more kinds of connection. A version above 1 is written only
-// if the new binary has reported in its preflight check that it can read that version.
-var State = Format{"state of a reload", 1, 5}
+// identifies fields by name. A version above Writes is written only if the new binary has reported in its preflight check
+// that it can read that version.
+var State = Format{"state of a reload", oldestState, 5}
+
+// OldestRelease is the earliest release that can take over from this one, or hand over to it. It writes oldestState.
+const (
+	OldestRelease = "1.9.0"
+	oldestState   = 5
+)
+
+// CheckTakeover returns an error if the other program of an upgrade or a rollback is older than [OldestRelease]. state is
+// the version of [State] that it has written, or the highest that it reads. Several releases share a version, so the
+// release's number counts too, if it has one.
+func CheckTakeover(release string, state byte) error {
+	if number := numbersOf(release); state < oldestState || number != nil && slices.Compare(number, numbersOf(OldestRelease)) < 0 {
+		return fmt.Errorf("an upgrade or a rollback in place needs release %s or later on both sides", OldestRelease)
+	}
+	return nil
+}
+
+// numbersOf returns the major, minor and patch number of a release, or nil.
+func numbersOf(release string) []int {
+	n := make([]int, 3)
+	if _, err := fmt.Sscanf(strings.TrimPrefix(release, "v"), "%d.%d.%d", &n[0], &n[1], &n[2]); err != nil {
+		return nil
+	}
+	return n
+}
 
 // An Unknown is the error for a version that this release cannot read.
 type Unknown struct {
@@ -69,8 +98,7 @@ func Written() (numbers []byte) {
 	return numbers
 }
 
-// Unread returns the formats that this release cannot read, given the versions that another member writes. Early
-// releases announce no versions, for which the result is empty.
+// Unread returns the formats that this release cannot read, given the versions that another member writes.
 func Unread(written []byte) (list []*Unknown) {
 	for i, f := range announced() {
 		if i < len(written) && written[i] > f.Reads {

@@ -43,3 +43,24 @@ func TestFields(t *testing.T) {
 		}
 	}
 }
+
+func TestTakeoverNeedsTheOldestRelease(t *testing.T) {
+	for _, c := range []struct {
+		release string
+		state   byte
+		passes  bool
+	}{
+		{"1.9.0", 5, true},
+		{"1.10.0", 5, true},
+		{"2.0.0-rc.1", 6, true},
+		{"dev", 5, true},
+		{"1.8.0", 5, false},
+		{"v1.6.1", 5, false},
+		{"1.4.0", 4, false},
+		{"dev", 0, false},
+	} {
+		if err := CheckTakeover(c.release, c.state); (err == nil) != c.passes {
+			t.Errorf("release %s with version %d: got %v, want success: %t", c.release, c.state, err, c.passes)
+		}
+	}
+}

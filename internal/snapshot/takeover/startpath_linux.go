@@ -7,8 +7,7 @@ import (
 )
 
 // pathVariable names the environment variable that passes [StartPath] to the new process of a reload. The new process
-// trusts the value, because after a rollback the path legitimately leads to a different binary. Older releases pass the
-// variable on unchanged.
+// trusts the value, because after a rollback the path legitimately leads to a different binary.
 const pathVariable = "KZFAST_TAKEOVER_PATH"
 
 var startPath = findStartPath()

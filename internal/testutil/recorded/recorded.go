@@ -1,10 +1,10 @@
-// Package recorded checks the current decoders against what released programs wrote in each format. Only tests use it:
+// Package recorded checks the current decoders against what the latest release wrote in each format. Only tests use it:
 //
 //	func TestRecorded(t *testing.T) {
 //		recorded.Test(t, recorded.Format{Name: "cookie", Write: write, Read: read})
 //	}
 //
-// With RECORD=1.0.0 in the environment, which 'make record RELEASE=1.0.0' sets, such a test records this
+// With RECORD=1.9.0 in the environment, which 'make record RELEASE=1.9.0' sets, such a test records this
 // program's output: the bytes, and next to them each value that it decodes from them.
 package recorded
 

@@ -6,7 +6,7 @@ import (
 )
 
 // A KeptMembership is the snapshot of a socket's multicast group membership, for a binary upgrade. It is needed because
-// the kernel forgets an interface that has been removed. Releases up to 1.7.0 leave it zero.
+// the kernel forgets an interface that has been removed.
 type KeptMembership struct {
 	// Index identifies the interface on which the socket has joined. It is 0 while that interface is missing.
 	Index   int

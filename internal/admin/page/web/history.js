@@ -10,11 +10,8 @@ const GAP = 5; // steps
 
 export const FIGURES = [
   'sessions', 'opened', 'requests', 'redirects', 'refused', 'bytesIn', 'bytesOut', 'messagesIn', 'messagesOut',
-  'handshakeP99', 'cpu', 'memory', 'loopLag', 'connections', 'queuedBytes',
+  'handshakeP99', 'cpu', 'memory', 'loopLag', 'connections', 'queuedBytes', 'newSessions', 'serverErrors',
 ];
-
-// Members of release 1.5.1 and older refuse a request that names one of these.
-export const LATER_FIGURES = ['newSessions', 'serverErrors'];
 
 // bridge closes a gap of a few steps before the last value: a message that came late, or
 // figures that stood still, are no outage.

@@ -3,7 +3,7 @@
 import { useEffect, useState } from './html.js';
 import { Problem, ask, change, onSignedOut, path } from './api.js';
 import { held, onHold } from './hold.js';
-import { FIGURES, History, LATER_FIGURES, RANGES } from './history.js';
+import { FIGURES, History, RANGES } from './history.js';
 
 const PATIENCE = 4000; // ms without news until the connection counts as cut
 const KEPT = 1000; // events and refusals
@@ -180,7 +180,7 @@ function together(alarms, ids) {
 // present has the figures of a member, and how fast those grow that only ever grow. Its own
 // clock says when they were read: other members pass them on later.
 function present(m, told) {
-  const now = Object.fromEntries([...FIGURES, ...LATER_FIGURES].map((f) => [f, m.figures?.[f] ?? null]));
+  const now = Object.fromEntries(FIGURES.map((f) => [f, m.figures?.[f] ?? null]));
   if (!m.figures) return now;
   const at = Date.parse(m.process?.time ?? told);
   let list = samples.get(m.id) ?? [];
@@ -192,8 +192,6 @@ function present(m, told) {
   for (const [name, total] of Object.entries(rates)) {
     now[name] = seconds > 0.5 ? Math.max(0, last.figures[total] - first.figures[total]) / seconds : live.history.recent(name, m.id);
   }
-  // Releases before 1.6 do not count these, and the API reports zeros for them.
-  if (/^v?1\.[0-5]\./.test(m.version)) return { ...now, newSessions: now.opened, serverErrors: null };
   return now;
 }
 
@@ -203,11 +201,9 @@ let loading = null; // the history that was asked for last; a slower, earlier on
 export async function show(range) {
   const history = loading = new History(range, Date.now());
   try {
-    const answers = await Promise.all([FIGURES, LATER_FIGURES].map((f) => ask(path('timeseries', { figure: f.join(','), range: range.seconds }))));
+    const answer = await ask(path('timeseries', { figure: FIGURES.join(','), range: range.seconds }));
     if (history !== loading) return undefined;
-    const [series, later] = answers.map((a) => a.items ?? []);
-    const ofOlder = series.filter((s) => s.figure === 'opened' && !later.some((l) => l.member === s.member));
-    history.load([...series, ...later, ...ofOlder.map((s) => ({ ...s, figure: 'newSessions' }))]);
+    history.load(answer.items ?? []);
     if (!live.history.loaded && range === RANGES[1] && history.known() < 60) return show(RANGES[0]); // the members are young
   } catch (e) {
     if (!(e instanceof Problem)) throw e;

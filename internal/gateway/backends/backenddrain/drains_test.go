@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net/netip"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"syscall"
@@ -13,7 +14,6 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/internal/session"
-	"github.com/kzfast/kzfast/internal/testutil/testkit"
 	"github.com/kzfast/kzfast/internal/upstream"
 	"github.com/kzfast/kzfast/internal/util/panics"
 	"github.com/kzfast/kzfast/internal/util/tasks"
@@ -216,14 +216,11 @@ func TestUpgradeKeepsOrders(t *testing.T) {
 		if err := r.DrainBackEnd(app, "chat", time.Hour, true); err != nil {
 			r.t.Fatal(err)
 		}
-		encoded, drained := r.Snapshot()
-		for want, encoded := range map[string][]byte{"1/1234": encoded, "/1234": nil} {
-			next := newRig(r.t, r.o.Tasks)
-			next.Restore(encoded, drained)
-			next.want(want)
-			if _, again := next.Snapshot(); len(again) != 1 || time.Until(again[0].Until) != time.Hour {
-				r.t.Errorf("the deadline is lost: %+v", again)
-			}
+		next := newRig(r.t, r.o.Tasks)
+		next.Restore(r.Snapshot())
+		next.want("1/1234")
+		if !slices.ContainsFunc(sorted(next.local), func(o order) bool { return time.Until(o.deadline()) == time.Hour }) {
+			r.t.Errorf("the deadline is lost: %+v", next.local)
 		}
 	})
 }
@@ -258,21 +255,4 @@ func TestDrainLooksForASuccessorBeforeItRefuses(t *testing.T) {
 			r.t.Error(err)
 		}
 	})
-}
-
-func TestUpgradeMergesTheDrainsOfASiteAndItsWebSockets(t *testing.T) {
-	soon := time.Now().Add(time.Hour)
-	for _, c := range []struct{ site, sockets, want time.Time }{{site: soon, want: soon}, {sockets: soon, want: soon}, {}} {
-		var log testkit.Log
-		r := newRig(t, tasks.New())
-		r.o.Log = log.Logger()
-		b := &upstream.Backend{URI: app, Addrs: r.services[0].Addrs}
-		upstream.New([]*upstream.Backend{b}, upstream.Options{}, r.o.Log).SetView(upstream.View{Owner: r, URIs: []string{app}})
-		r.services[0].Backend, r.services[1].Backend = b, b
-		r.Configure(r.services, sameName)
-		r.Restore(nil, []Drained{{"shop", app, c.site}, {"chat", app, c.sockets}})
-		if _, got := r.Snapshot(); !got[0].Until.Equal(c.want) || strings.Contains(log.String(), "has no deadline") != c.want.IsZero() {
-			t.Errorf("%+v: got %+v and the log\n%s", c, got, &log)
-		}
-	}
 }

@@ -27,7 +27,7 @@ func valuesOf(set orders) (list []any) {
 	return list
 }
 
-// The orders that members of earlier releases share are understood.
+// The orders that members of the latest release share are understood.
 func TestRecordedSharedOrders(t *testing.T) {
 	clustertest.Run(t, 1, func(c *clustertest.Cluster) {
 		c.StartAll(2)
@@ -60,11 +60,11 @@ func TestRecordedSavedOrders(t *testing.T) {
 			d := New(r.o)
 			d.local.merge(sampleOrder(1))
 			d.shared.merge(sampleOrder(2))
-			b, _ := d.Snapshot()
+			b := d.Snapshot()
 			return b
 		}, Read: func(b []byte) (any, error) {
 			d := newRig(r.t, r.o.Tasks)
-			d.Restore(b, nil)
+			d.Restore(b)
 			return map[string]any{"local": valuesOf(d.local), "shared": valuesOf(d.shared)}, nil
 		}})
 	})

@@ -37,7 +37,7 @@ func (all *Services) CheckDrain() error {
 				cutOff = append(cutOff, p.ID)
 			}
 		}
-		if len(cutOff) == 0 && s.State.links.Load() > 0 { // A member of release 1.4.0 does not announce that it needs a relay.
+		if len(cutOff) == 0 && s.State.links.Load() > 0 { // A member's announcement that it needs a relay may still be on its way.
 			cutOff = []string{"another member"}
 		}
 		if slices.Sort(cutOff); len(cutOff) > 0 {

@@ -33,7 +33,7 @@ func TestDrainIsRefusedOnlyForAPeerThatDependsOnIt(t *testing.T) {
 		down, isDenied bool
 	}{
 		"a peer is cut off":            {peers: []*peer{cutOff, unrelated}, isDenied: true},
-		"release 1.4.0 relays":         {peers: []*peer{unrelated}, links: 1, isDenied: true},
+		"an unannounced relay":         {peers: []*peer{unrelated}, links: 1, isDenied: true},
 		"a third member has a path":    {peers: []*peer{cutOff, working}, links: 1},
 		"no peer has the service":      {peers: []*peer{unrelated}},
 		"this member has no path left": {peers: []*peer{cutOff}, down: true},

@@ -19,7 +19,7 @@ func sampleKey(uri string, proxyProtocol bool) key {
 	return keyOf(c, testkit.Must(conf.ParseURI(uri)))
 }
 
-// The offers of earlier releases are understood.
+// The offers of the latest release are understood.
 func TestRecordedOffer(t *testing.T) {
 	plain, secure := sampleKey("tcp://app:80", false), sampleKey("wss://app:443/chat", false)
 	recorded.Test(t, recorded.Format{Name: "backend-relay-offer", Write: func() []byte {

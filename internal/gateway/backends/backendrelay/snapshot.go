@@ -8,8 +8,7 @@ import (
 	"github.com/kzfast/kzfast/internal/upstream"
 )
 
-// A LinkSnapshot is the snapshot of a relayed connection for a binary upgrade. Release 1.3.0 ignores it, and closes
-// both connections.
+// A LinkSnapshot is the snapshot of a relayed connection for a binary upgrade.
 type LinkSnapshot struct {
 	Member, Backend       int // These are the numbers of the two connections in the snapshot.
 	MemberEOF, BackendEOF bool

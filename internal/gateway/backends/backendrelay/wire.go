@@ -73,7 +73,7 @@ func decodeOffer(b []byte) (offer, error) {
 	})
 }
 
-// A stop is a member's announcement of its shutdown. Release 1.4.0 neither sends nor reads it.
+// A stop is a member's announcement of its shutdown.
 type stop struct {
 	deadline time.Time // deadline is by the member's own clock. It is zero unless the member is shutting down.
 	finishes bool      // The member lets its clients stay until the deadline.

@@ -112,7 +112,7 @@ func (ls Upgrade) Hold() (release func()) {
 // connections are ended explicitly beforehand.
 
 // needsEnd reports whether c, which is not in the snapshot, must be ended before execve. The remaining connections lead
-// to backends, and are idle, unused, or carry a request that an older release repeats.
+// to backends, and are idle, unused, or carry a request that the new process repeats.
 func needsEnd(c *engine.Conn, h engine.Handler) bool {
 	return !c.Closing() && (c.Accepted() || front.IsClosing(h))
 }

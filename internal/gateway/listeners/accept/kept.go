@@ -1,7 +1,6 @@
 package accept
 
 import (
-	"cmp"
 	"crypto/tls"
 	"net/netip"
 	"slices"
@@ -72,7 +71,7 @@ func (p *Passage) Save(t session.Transport) (int, bool) {
 		s.Conn, ok = at.Keep()
 	case *engine.TLS:
 		s.Conn, ok = at.Keep()
-		if !ok || !p.Reads(2) && s.Conn.TLS.IsExtended() {
+		if !ok {
 			p.Refused = tls.VersionName(at.ConnectionState().Version)
 		}
 	case *dialer.UDPConn:
@@ -81,9 +80,6 @@ func (p *Passage) Save(t session.Transport) (int, bool) {
 		s.Conn.FD, s.BackEnd, s.Paused = b.FD, b.Addr, b.Paused
 	case *datagrams.Client:
 		s.Conn.FD, s.UDP, ok = -1, at.Keep(), true
-	}
-	if ok && !p.Reads(2) && s.Conn.IsExtended() {
-		ok, p.Refused = false, cmp.Or(p.Refused, tls.VersionName(tls.VersionTLS12)) // of the tunnel, if not its own
 	}
 	if ok {
 		p.Streams = append(p.Streams, s)

@@ -64,8 +64,8 @@ func (l *Balancers) affinityKeys() (keys []balance.Key, err error) {
 		keys = append(keys, balance.Key{ID: byte(id), Secret: k.Key})
 	}
 	if c.AffinityKeyFile == "" {
-		// The key derived from the cluster name signs cookies if the cluster has no key. Builds such as f95c439 signed
-		// with it even if there was one, so their cookies stay valid until the client's next request replaces them.
+		// The key derived from the cluster name signs cookies if the cluster has no key. Its cookies stay valid when
+		// the cluster gets one, until the client's next request replaces them.
 		keys = append(keys, balance.DeriveKey(c.Name))
 	}
 	return keys, nil

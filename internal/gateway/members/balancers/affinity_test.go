@@ -10,10 +10,10 @@ import (
 	"github.com/kzfast/kzfast/conf"
 )
 
-// Members of f95c439 signed with a key that is made of the cluster's name even if the cluster has a key.
-// Such a cookie leads its client back, and is replaced by one that today's key signs.
-func TestCookieOfAnEarlierRelease(t *testing.T) {
-	const cookie = "gwha-YZo3oS_B=1.00.6b2e945e.1qoyIante07e.fNKsJuDkFbr-MZX0Sto8dw" // made by f95c439
+// A cluster without a key signs with one that is made of its name. Once it has a key,
+// such a cookie leads its client back, and is replaced by one that today's key signs.
+func TestCookieFromBeforeTheClusterKey(t *testing.T) {
+	const cookie = "gwha-YZo3oS_B=1.00.6b2e945e.1qoyIante07e.fNKsJuDkFbr-MZX0Sto8dw"
 	made := time.Unix(1798128350, 0)
 	const uri = "ws://127.0.0.1:18100/echo"
 	for _, id := range []string{"4b", "00"} { // 00 is that of the name's key, too

@@ -42,10 +42,10 @@ type Plan struct {
 	Invalid   map[string]string // Invalid maps a host to the reason why its certificate is invalid.
 	Meetings  []tunnels.Plan
 	Blocked   []accept.Blocked // Blocked lists the addresses that it could not bind, even if the running process holds them.
-	Cluster   []accept.Blocked // Cluster lists the cluster ports that it could not bind. In Blocked, older releases would take them for conflicts.
-	Reads     byte             // Reads is the highest snapshot version that the program reads. Zero means 1.
+	Cluster   []accept.Blocked // Cluster lists the cluster ports that it could not bind.
+	Reads     byte             // Reads is the highest snapshot version that the program reads.
 
-	KnowsDefaults bool // KnowsDefaults is set if the program reads kz:defaults, which 1.3.0 and earlier ignore.
+	KnowsDefaults bool // KnowsDefaults is always set. Release 1.9.0 refuses to hand over a file with kz:defaults without it.
 }
 
 // A ServicePlan describes one service of a [Plan].

@@ -8,7 +8,6 @@ import (
 	"github.com/kzfast/kzfast/internal/gateway/listeners/accept"
 	"github.com/kzfast/kzfast/internal/gateway/reload"
 	"github.com/kzfast/kzfast/internal/session"
-	"github.com/kzfast/kzfast/internal/upstream"
 	"github.com/kzfast/kzfast/internal/util/tasks"
 )
 
@@ -50,7 +49,7 @@ func (u *upgrader) finishRequests(ctx context.Context) (undo func()) {
 		short = maxCallTime
 	}
 	for round := began; wait.Err() == nil; round = time.Now() {
-		open := u.findUnfinished(ctx, u.versionToWaitFor())
+		open := u.findUnfinished(ctx)
 		if n := open.count(); n > 0 {
 			u.Log.Info("upgrade waits for requests", "requests", n, "timeout", (timeout - time.Since(began)).Round(time.Second))
 		}
@@ -75,20 +74,10 @@ func (u *upgrader) finishCalls(ctx context.Context) {
 	defer cancel()
 	for again := true; again && wait.Err() == nil; { // A client may start a call before it has seen the GOAWAY.
 		u.sockets.LeaveHTTP2()
-		open := u.findUnfinished(ctx, u.versionToWaitFor())
+		open := u.findUnfinished(ctx)
 		again = open.count() > 0
 		u.awaitUnfinished(wait, open, func() bool { return false })
 	}
-}
-
-// versionToWaitFor returns a snapshot format version: the upgrade waits for the requests that this format cannot save.
-// Version 1 is treated as 2, because it can save no response in progress, and waiting for all of those would delay
-// every downgrade.
-func (u *upgrader) versionToWaitFor() byte {
-	if u.version == 1 {
-		return 2
-	}
-	return u.version
 }
 
 // holdRequests makes new requests wait until release is called, and ends the Command Center's event streams. Requests
@@ -105,11 +94,7 @@ func (u *upgrader) holdRequests(ctx context.Context) (release func()) {
 		openHTTP2 := u.sockets.LeaveHTTP2()
 		return openHTTP2 > 0 && time.Since(began) < reload.CloseGrace
 	}
-	for again := true; again && wait.Err() == nil; { // In a downgrade, more requests become unsavable as their responses begin.
-		open := u.findUnfinished(ctx, u.version)
-		again = open.count() > 0
-		u.awaitUnfinished(wait, open, others)
-	}
+	u.awaitUnfinished(wait, u.findUnfinished(ctx), others)
 	return func() {
 		u.Management.AllowCenterRequests()
 		releaseSockets()
@@ -135,16 +120,16 @@ func (u *unfinished) addTo(ids map[uint32]bool) {
 	}
 }
 
-// findUnfinished lists the HTTP requests in flight that the given snapshot format version cannot save. It omits those
+// findUnfinished lists the HTTP requests in flight that the snapshot cannot hold. It omits those
 // for which an earlier wait has timed out.
-func (u *upgrader) findUnfinished(ctx context.Context, version byte) *unfinished {
+func (u *upgrader) findUnfinished(ctx context.Context) *unfinished {
 	open := &unfinished{requests: make([][]eviction, len(u.Workers))}
 	// The walk fails only if a loop has stopped, which freezeLoops reports.
 	_ = session.WalkAll(context.WithoutCancel(ctx), u.Workers, func(w *session.Worker, c session.Session) bool {
 		if !session.IsRequest(c) {
 			return true
 		}
-		if _, why := reload.SnapshotSession(w, c, &accept.Passage{Version: version}); why != nil {
+		if _, why := reload.SnapshotSession(w, c, &accept.Passage{Version: u.version}); why != nil {
 			if d := newEviction(w, c, why); !u.overdue[d.id] {
 				open.requests[w.Index] = append(open.requests[w.Index], d)
 			}
@@ -169,31 +154,4 @@ func (u *upgrader) awaitUnfinished(ctx context.Context, open *unfinished, busy f
 			}
 		}
 	}
-}
-
-const (
-	// pacingSnapshot is the snapshot format version of the first release that limits the rate of new backend
-	// connections.
-	pacingSnapshot = 5
-	// maxQueueTime bounds the wait for the handshakes in the listen queues of backends.
-	maxQueueTime = 3 * time.Second
-)
-
-// rejectPaced prepares a downgrade to a release that does not limit the rate of new backend connections. Clients that
-// are queued by that limit would time out there, so they are told to retry. It then waits for the handshakes that
-// backends have already queued.
-func (u *upgrader) rejectPaced(ctx context.Context) error {
-	var paced []*upstream.Pool
-	for _, s := range u.Services.All() {
-		if pool := s.Pool; pool != nil && u.version < pacingSnapshot {
-			u.onFailure(pool.RejectPaced())
-			paced = append(paced, pool)
-		}
-	}
-	wait, cancel := context.WithTimeout(ctx, maxQueueTime)
-	defer cancel()
-	for wait.Err() == nil && slices.ContainsFunc(paced, (*upstream.Pool).HasQueuedHandshakes) {
-		tasks.Pause(wait, finishPoll)
-	}
-	return context.Cause(ctx)
 }

@@ -96,7 +96,7 @@ func (u *upgrader) saveLoop(l *engine.Loop, f *frozenLoop, routes routeNumbers) 
 		Loop:        wire.Loop{Uptime: w.Uptime(), Tallies: w.SnapshotCounters(routes.of)},
 		ServiceRows: u.saveServices(w.Worker, p),
 	}
-	if !p.Reads(2) || !takeover.Supported {
+	if !takeover.Supported {
 		k.SessionRows = make([]session.Snapshot, 0, w.Count())
 	} else {
 		spool, err := k.OpenSpool()
@@ -118,7 +118,7 @@ func (u *upgrader) saveLoop(l *engine.Loop, f *frozenLoop, routes routeNumbers) 
 			f.refused = append(f.refused, why)
 		}
 	}
-	for about, route := range w.Resumable().Lingering(p) {
+	for about, route := range w.Resumable().Lingering() {
 		about.Route = routes.of(route)
 		if err := k.AddSession(about); err != nil {
 			return err

@@ -4,14 +4,13 @@ import (
 	"fmt"
 
 	"github.com/kzfast/kzfast/engine"
-	"github.com/kzfast/kzfast/internal/gateway/reload/dryrun"
 	"github.com/kzfast/kzfast/internal/snapshot/inherit"
 	"github.com/kzfast/kzfast/internal/util/memory"
 )
 
-// CheckResources fails if the process lacks the memory or the file descriptors for an upgrade to next.
-func CheckResources(e *engine.Engine, next *dryrun.Plan) error {
-	if err := checkMemory(e, next); err != nil {
+// CheckResources fails if the process lacks the memory or the file descriptors for an upgrade.
+func CheckResources(e *engine.Engine) error {
+	if err := checkMemory(e); err != nil {
 		return err
 	}
 	release, err := reserveFiles(e, snapshotFiles+e.NumLoops())
@@ -42,37 +41,29 @@ const (
 // loop.
 const snapshotFiles = 8
 
-// checkMemory fails if the kernel would kill the process during an upgrade to next.
-func checkMemory(e *engine.Engine, next *dryrun.Plan) error {
+// checkMemory fails if the kernel would kill the process during an upgrade.
+func checkMemory(e *engine.Engine) error {
 	stats := e.Stats()
 	meter, _ := memory.NewMeter() // If there is no cgroup, the meter reads the machine's memory.
 	if usage, err := meter.ReadSystem(stats.Conns); err == nil {
-		return checkFit(next, usage, stats)
+		return checkFit(usage, stats)
 	}
 	return nil
 }
 
 // These estimate the extra memory that an upgrade needs, in bytes.
 const (
-	upgradeBase      = 4 << 20
-	upgradePerConn   = 1 << 10
-	downgradePerConn = 5 << 10 // Version 1 of the snapshot is built in memory, and read with garbage collection off.
-	queuedCopies     = 3       // Each byte that is queued for a slow peer is copied this often.
+	upgradeBase    = 4 << 20
+	upgradePerConn = 1 << 10
+	queuedCopies   = 3 // Each byte that is queued for a slow peer is copied this often.
 )
 
-// checkFit returns an error if an upgrade to next needs more memory than is free.
-func checkFit(next *dryrun.Plan, usage memory.Usage, stats engine.Stats) error {
-	perConn := int64(upgradePerConn)
-	if isDowngrade(next) {
-		perConn = downgradePerConn
-	}
-	needed := upgradeBase + perConn*int64(stats.Conns) + queuedCopies*stats.Pending
+// checkFit returns an error if an upgrade needs more memory than is free.
+func checkFit(usage memory.Usage, stats engine.Stats) error {
+	needed := upgradeBase + upgradePerConn*int64(stats.Conns) + queuedCopies*stats.Pending
 	if usage.Limit == 0 || needed <= usage.Free() {
 		return nil
 	}
 	return fmt.Errorf("not enough memory for an upgrade: %d connections need about %d MiB more for a moment (%v); raise the limit, or drain the member first",
 		stats.Conns, (needed+1<<20-1)>>20, usage)
 }
-
-// isDowngrade reports whether the program of next reads only version 1 of the snapshot.
-func isDowngrade(next *dryrun.Plan) bool { return next.Reads < 2 }

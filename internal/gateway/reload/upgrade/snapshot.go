@@ -32,9 +32,6 @@ type Snapshot struct {
 type Summary struct {
 	Config  conf.Files // Config has the configuration files to load.
 	Sockets int        // Sockets is the number of inherited descriptors.
-	// FromOlder is set if the old program is release 1.6.0 or older, to which a failed upgrade may be unable to roll
-	// back.
-	FromOlder bool
 
 	listeners []inherit.Kept
 }
@@ -65,7 +62,7 @@ func Summarize(b []byte, rolledBack bool, release string) (Summary, error) {
 	if err != nil {
 		return Summary{}, err
 	}
-	sum := Summary{Config: s.Config, Sockets: len(s.Files), FromOlder: !s.Previous.IsSnapshot(), listeners: s.Doors}
+	sum := Summary{Config: s.Config, Sockets: len(s.Files), listeners: s.Doors}
 	if rolledBack {
 		sum.Config = s.Previous
 	}
@@ -80,7 +77,7 @@ func readState(b []byte, release string) (*wire.State, error) {
 		_ = decode(b, &by)
 		return nil, TakeoverError(release, by.Release, err)
 	}
-	if err := formats.State.Known(byte(s.Format)); err != nil {
+	if err := cmp.Or(formats.CheckTakeover(s.Release, byte(s.Format)), formats.State.Known(byte(s.Format))); err != nil {
 		return nil, TakeoverError(release, s.Release, err)
 	}
 	return s, nil
@@ -106,9 +103,6 @@ func ReadSnapshot(b []byte, release string, p *panics.Catcher) (*Snapshot, error
 	s.Loops, s.Background = nil, nil
 	if err := cmp.Or(errs...); err != nil {
 		return nil, TakeoverError(release, s.Release, err)
-	}
-	if len(s.LoopStates) > 0 {
-		s.LoopStates[0].Tallies = append(s.LoopStates[0].Tallies, s.Monitoring.Counts.Requests...)
 	}
 	return s, nil
 }
@@ -172,7 +166,7 @@ func (s fdSet) missing(files []int) (list []int) {
 }
 
 // PipeNetwork is the network name under which the access log's pipe is listed among the listeners that a binary upgrade
-// passes on. A release that does not know the name closes the pipe, but only after it has opened its own access log.
+// passes on.
 const PipeNetwork = "pipe"
 
 // EncodeMonitoring gob-encodes s.Monitoring, the counters and the admin API's state, into s.Background for the new

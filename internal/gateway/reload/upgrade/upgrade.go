@@ -13,7 +13,6 @@ import (
 	"github.com/kzfast/kzfast/conf"
 	"github.com/kzfast/kzfast/engine"
 	"github.com/kzfast/kzfast/internal/certs/acme"
-	"github.com/kzfast/kzfast/internal/front"
 	"github.com/kzfast/kzfast/internal/gateway/backends/backendrelay"
 	"github.com/kzfast/kzfast/internal/gateway/listeners/accept"
 	"github.com/kzfast/kzfast/internal/gateway/operators/management"
@@ -68,12 +67,10 @@ func Run(ctx context.Context, g Generation, o Options, header *wire.State, exec 
 	u.state.Format, u.state.Config, u.state.Closed = int(u.version), o.Next.Config, make(map[string]int)
 	defer u.rollBack()
 	for _, step := range []func(context.Context) error{
-		u.retireHeartbeats, // All clients are still served during the first three steps.
-		u.awaitRequests,
+		u.awaitRequests, // All clients are still served during the first two steps.
 		u.prepareConnections,
-		u.pauseRequests, // From here on, new requests wait.
-		u.pauseAccepts,  // From here on, new connections wait.
-		u.rejectPaced,
+		u.pauseRequests,     // From here on, new requests wait.
+		u.pauseAccepts,      // From here on, new connections wait.
 		u.pauseControlPlane, // From here on, operators and other members wait.
 		u.pauseLoops,        // From here on, all clients wait.
 	} {
@@ -124,20 +121,6 @@ func (u *upgrader) rollBack() {
 	}
 }
 
-// retireHeartbeats prepares a downgrade to a release that would forward client heartbeats to the backend of an
-// http.proxy. It makes the clients that send them reconnect.
-func (u *upgrader) retireHeartbeats(ctx context.Context) error {
-	if u.version >= front.HeartbeatSnapshotVersion {
-		return nil
-	}
-	clients, undo := front.RetireHeartbeats(ctx, u.Listeners.Workers)
-	u.onFailure(undo)
-	if clients > 0 {
-		u.Log.Info("clients reconnected for the rollback", "clients", clients, "reason", "the earlier release has no heartbeat through http.proxy")
-	}
-	return context.Cause(ctx)
-}
-
 // awaitRequests gives the HTTP requests that cannot survive a binary upgrade time to finish.
 func (u *upgrader) awaitRequests(ctx context.Context) error {
 	u.onFailure(u.finishRequests(ctx))
@@ -148,7 +131,7 @@ func (u *upgrader) awaitRequests(ctx context.Context) error {
 // prepareConnections does the slow work of an upgrade while clients are still served. It checks memory, reserves
 // descriptors, makes the sockets survive exec, and finds the sessions that cannot be saved.
 func (u *upgrader) prepareConnections(ctx context.Context) error {
-	if err := checkMemory(u.Listeners.Engine, u.Next); err != nil { // More clients may have connected since the first check.
+	if err := checkMemory(u.Listeners.Engine); err != nil { // More clients may have connected since the first check.
 		return err
 	}
 	release, err := reserveFiles(u.Listeners.Engine, 0)

@@ -38,7 +38,7 @@ type RequesterSnapshot struct {
 }
 
 // notYetSent is the RequesterSnapshot.Transport of a downstream that is still being dialed. It tells the new process to
-// send the request. Older releases find no connection with this number, and close the client with 1012.
+// send the request.
 const notYetSent = -1
 
 // Snapshot implements [session.Session]. It fails while two downstream requests overlap, which lasts for only one round

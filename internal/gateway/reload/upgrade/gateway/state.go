@@ -13,7 +13,6 @@ import (
 	"github.com/kzfast/kzfast/internal/admin/api"
 	"github.com/kzfast/kzfast/internal/admin/record"
 	"github.com/kzfast/kzfast/internal/auth"
-	"github.com/kzfast/kzfast/internal/gateway/backends/backenddrain"
 	"github.com/kzfast/kzfast/internal/gateway/backends/backendrelay"
 	"github.com/kzfast/kzfast/internal/gateway/listeners/accept"
 	"github.com/kzfast/kzfast/internal/gateway/listeners/datagrams"
@@ -88,7 +87,7 @@ type keptLoop struct {
 	Poller        *engine.KeptPoller
 }
 
-// A keptSpool refers to the temporary file that holds a loop's connections and sessions, from snapshot version 2 on.
+// A keptSpool refers to the temporary file that holds a loop's connections and sessions.
 type keptSpool struct {
 	FD                     int            // FD is the file, which holds a sequence of gob-encoded batches.
 	Streams, Conversations int            // These are the numbers of rows in the file.
@@ -109,7 +108,6 @@ type background struct {
 // keptCounts holds the counters that the Command Center shows, and the state of rate limits. Counters that only
 // Prometheus reads are in [admin.Kept].
 type keptCounts struct {
-	Requests   []session.KeptTally // Only releases up to 1.2.0 write Requests.
 	Refusals   []refusals.Kept
 	SentOn     map[string]uint64 // SentOn counts the clients that each balancer has sent to a member.
 	Sent       []balance.KeptSent
@@ -129,13 +127,12 @@ type keptSteering struct {
 
 	PreviousProbe, LatestProbe int64 // These are the times of the last two readiness probes, in Unix nanoseconds.
 
-	BackEnds []backenddrain.Drained
-	Orders   []byte // Orders has the drains of backends and addresses as JSON. It supersedes BackEnds.
-	Down     []downEndpoints
+	Orders []byte // Orders has the drains of backends and addresses as JSON.
+	Down   []downEndpoints
 }
 
 // A keptDrain holds the times and settings of a manual drain, so that it continues unchanged after a reload or a binary
-// upgrade. Release 1.3.0 reads only Until.
+// upgrade.
 type keptDrain struct {
 	Began         time.Time
 	LingersUntil  time.Time // LingersUntil is when the member begins to refuse new sessions.
@@ -157,7 +154,7 @@ type keptRoute struct {
 	Service, Accept string
 	Rules           *keptRules
 	Paced           bool     // Paced is set if the route limits the send rate of its sockets.
-	Connects        []string // Connects has the service's backend URIs. Releases before 1.3.0 leave it nil.
+	Connects        []string // Connects has the service's backend URIs.
 }
 
 // keptRules say who may use a route. If a reload changes them, the route's clients are checked again.
@@ -167,7 +164,7 @@ type keptRules struct {
 	Roles       []string // Roles lists the roles that a client needs.
 	AuthServer  string   // AuthServer is a digest of the kz:forward.auth URL, or "" if there is none.
 	Certificate bool     // Certificate is set if a client certificate is required.
-	Type        string   // Type is the service type. Early releases leave it empty.
+	Type        string   // Type is the service type.
 	Continues   bool     // Continues is set if the service can take over open sessions.
 }
 
