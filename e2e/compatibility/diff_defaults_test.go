@@ -16,8 +16,8 @@ import (
 // optionDefaults is the key in [corrections] for the defaults of options.
 const optionDefaults = "defaults of options"
 
-// Every option of the latest release keeps its default in every version of the defaults, including those that no request
-// shows, such as timeouts. A new option has the same default in all versions.
+// Every option has the default that it has in the latest release with defaults 1.5, including those that no request shows,
+// such as timeouts. In a KAAZING file, [keptInKaazingFiles] have the one that they have there without a version.
 func TestReleasesOptionDefaults(t *testing.T) {
 	t.Parallel()
 	for _, failure := range compareDefaults(t, harness.Kzfast(t)) {
@@ -31,17 +31,40 @@ func compareDefaults(t *testing.T, program string) (failures []string) {
 	if len(was) < 300 {
 		t.Fatalf("found only %d options of %s", len(was), harness.Latest.Commit)
 	}
-	maps.DeleteFunc(is, func(option string, defaults []string) bool {
-		return was[option] == nil && !slices.ContainsFunc(defaults, versionedDefault.MatchString)
-	})
+	maps.DeleteFunc(is, func(option string, _ []string) bool { return was[option] == nil })
 	return compareResults(was, is, corrections[optionDefaults])
+}
+
+var keptInKaazingFiles = []string{
+	"kz:connect.host", "kz:connect.request", "use-forwarded", "kz:forwarded.header", "ws.maximum.message.size", "kz:dot.paths",
+	"welcome-file", "kz:connect.policy", "kz:log.timestamps",
 }
 
 var (
 	optionRow = regexp.MustCompile("^\\| `([^`]+)` \\| .*? \\| (.*?) \\| .* \\|$")
-	// versionedDefault matches a default that depends on the version of kz:defaults.
-	versionedDefault = regexp.MustCompile(`with defaults \d`)
+	// versionedDefault is how the latest release shows a default that depends on kz:defaults.
+	versionedDefault = regexp.MustCompile(`^([^;]+);(?:.*;)? (.+) with defaults 1\.\d$`)
+	// conditionalDefault and kaazingDefault are how this tree shows one that depends on the service, or on the kind of file.
+	conditionalDefault = regexp.MustCompile(`^(.+?) (?:if|unless|between|with|in|for) .*; otherwise `)
+	kaazingDefault     = regexp.MustCompile(`^(.*); (.+) in a KAAZING file$`)
 )
+
+// defaultsByKind returns the default in a kzfast file and, if it has its own, in a KAAZING file.
+func defaultsByKind(option, text string) []string {
+	var original []string
+	if m := versionedDefault.FindStringSubmatch(text); m != nil {
+		if text = m[2]; slices.Contains(keptInKaazingFiles, option) {
+			original = []string{"KAAZING file: " + m[1]}
+		}
+	}
+	if m := kaazingDefault.FindStringSubmatch(text); m != nil {
+		text, original = m[1], []string{"KAAZING file: " + m[2]}
+	}
+	if m := conditionalDefault.FindStringSubmatch(text); m != nil {
+		text = m[1]
+	}
+	return append(original, text)
+}
 
 // defaultsOf returns the default of each option. 'kzfast types' prints them from the rows that the loader applies.
 func defaultsOf(t *testing.T, program string) results {
@@ -52,7 +75,7 @@ func defaultsOf(t *testing.T, program string) results {
 			block = name
 		} else if m := optionRow.FindStringSubmatch(line); m != nil {
 			option := block + "/" + m[1]
-			defaults[option] = append(defaults[option], m[2])
+			defaults[option] = append(defaults[option], defaultsByKind(m[1], m[2])...)
 		}
 	}
 	return defaults

@@ -123,9 +123,13 @@ var deployments = []deployment{
 	},
 	{
 		name: "a file of KAAZING Gateway", backends: []int{3000}, commands: []string{"-config gateway.xml"},
-		config: `<gateway-config xmlns="http://xmlns.kaazing.org/2016/06/gateway">` + directory("/") +
-			service("http.proxy", site+"/api/", app+"/") + service("proxy", wsSite+"/ws", wsApp+"/") + "</gateway-config>",
-		probes: slices.Concat(fileProbes(site), appProbes(site)),
+		config: kaazingConfig("", "", "", ""),
+		pinned: kaazingConfig(
+			harness.Elements("kz:gateway", harness.Elements("kz:log.timestamps", "disabled"), "service-defaults", harness.Options("ws.maximum.message.size", "128k")),
+			harness.Elements("welcome-file", "none", "kz:dot.paths", "web-root"),
+			harness.Props("use-forwarded", "ignore", "kz:forwarded.header", "send", "kz:connect.policy", "in-order")+connectOptions("kz:connect.host", "back-end"),
+			harness.Props("kz:connect.policy", "in-order")+connectOptions("kz:connect.request", "own", "kz:connect.host", "back-end")),
+		probes: slices.Concat(fileProbes(site), appProbes(site), probes("GET", site, "/api/users?.km=D /;get/api/users", "X-Origin: "+site)),
 	},
 	{
 		name: "a file that the release wrote", backends: []int{3000},
@@ -139,10 +143,6 @@ var deployments = []deployment{
 	{
 		name: "another origin, by flags", backends: []int{3000},
 		commands: []string{"run --front :8080 --pages https://other.example --behind " + app}, probes: crossOriginProbes(site),
-	},
-	{
-		name: "another origin, by flags with defaults 1.4", backends: []int{3000},
-		commands: []string{"run --defaults 1.4 --front :8080 --pages https://other.example --behind " + app}, probes: crossOriginProbes(site),
 	},
 	{
 		name: "two ports", commands: []string{"run --front :8080 --front :9090"},
@@ -159,6 +159,14 @@ const (
 	clusterKey      = "KZFAST_CLUSTER_KEY=MDEyMzQ1Njc4OWFiY2RlZjAxMjM0NTY3ODlhYmNkZWY="
 	forwardingPaths = "/default/ /inject/ /exclude/ /denied/ /own /client"
 )
+
+// kaazingConfig is a file with KAAZING's namespace. The arguments are added to the document, to the properties of its
+// directory, to its http.proxy and to its proxy.
+func kaazingConfig(document, files, httpProxy, proxy string) string {
+	return `<gateway-config xmlns="http://xmlns.kaazing.org/2016/06/gateway" xmlns:kz="urn:kzfast:config:1">` + document +
+		service("directory", site+"/", "", harness.Elements("properties", harness.Elements("directory", "file://"+siteRoot)+files)) +
+		service("http.proxy", site+"/api/", app+"/", httpProxy) + service("proxy", wsSite+"/ws", wsApp+"/", proxy) + "</gateway-config>"
+}
 
 func forwardingConfig(defaults string) string {
 	return configOf(harness.Elements("service-defaults", defaults),

@@ -3,9 +3,11 @@
 package compatibility
 
 import (
+	"cmp"
 	"encoding/json"
 	"flag"
 	"fmt"
+	"io/fs"
 	"maps"
 	"os"
 	"os/exec"
@@ -27,6 +29,7 @@ type deployment struct {
 	page     string   // of the release's manual; its titled code blocks become files
 	edits    []string // pairs of old and new text in that page
 	config   string   // the text of gateway.xml
+	pinned   string   // what the release needs instead of config to behave alike with defaults 1.5; usually empty
 	copies   []string // files of the release's source that the page has its reader copy
 	prepare  []string // arguments of commands that write files; the release runs them, as it did for its users
 	env      []string
@@ -34,6 +37,8 @@ type deployment struct {
 	backends []int    // ports
 	probes   []probe
 	refused  bool // the release does not start
+
+	isRelease bool // set by observeRelease
 }
 
 // siteRoot, in a command or a file, stands for the directory "dist" of [siteFiles].
@@ -94,9 +99,10 @@ type releasedDeployment struct {
 
 var releasedDeployments memo[releasedDeployment, results]
 
-// observeRelease is observe for a release, which runs only once.
+// observeRelease is observe for a release, which runs only once. It gets defaults 1.5, which this tree has without being asked.
 func (d deployment) observeRelease(t *testing.T, r *harness.Release) results {
 	t.Helper()
+	d.config, d.env, d.isRelease = cmp.Or(d.pinned, d.config), append(slices.Clip(d.env), "KZFAST_DEFAULTS=1.5"), true
 	return releasedDeployments.get(releasedDeployment{d.name, r}, func() results { return d.observe(t, r.Program(t)) })
 }
 
@@ -109,6 +115,9 @@ func (d deployment) observe(t *testing.T, program string) results {
 		commands = []string{"run --config gateway.xml"}
 	}
 	for i, args := range commands {
+		if d.isRelease {
+			args = strings.Replace(args, "--defaults 1.4", "--defaults 1.5", 1)
+		}
 		p := h.start("gateway-"+harness.Itoa(i), program, args)
 		defer p.Kill()
 		harness.Eventually(t, harness.Patience, func() bool { return p.Ended() || strings.Contains(p.Text(0), harness.Started) }, "kzfast %s has not started", args)
@@ -154,6 +163,12 @@ func newHost(t *testing.T, d deployment) *host {
 			t.Fatalf("kzfast %s:\n%s", args, p.Tail(10))
 		}
 	}
+	if files, _ := fs.Glob(os.DirFS(dir), "*.xml"); d.isRelease {
+		for _, name := range files {
+			text := string(harness.ReadFile(t, filepath.Join(dir, name)))
+			writeFiles(t, dir, map[string]string{name: strings.Replace(text, `kz:defaults="1.4"`, `kz:defaults="1.5"`, 1)})
+		}
+	}
 	return h
 }
 
@@ -170,9 +185,7 @@ func (h *host) start(name, program, args string) *harness.Process {
 // settings returns the configuration that a running gateway has derived from its flags.
 func (h *host) settings(program string, gateway *harness.Process) (lines []string) {
 	h.t.Helper()
-	adminSocket := regexp.MustCompile(regexp.QuoteMeta(h.dir) + `/\S+\.sock`) // a backend's socket is elsewhere
-	harness.Eventually(h.t, harness.Patience, func() bool { return adminSocket.MatchString(gateway.Text(0)) }, "the log names no admin socket")
-	out := harness.Output(h.t, exec.Command(program, "config", "-o", "json", "--socket", adminSocket.FindString(gateway.Text(0))))
+	out := harness.Output(h.t, exec.Command(program, "config", "-o", "json", "--socket", adminSocketOf(h.t, gateway, h.dir)))
 	var list api.List[api.Configuration]
 	if err := json.Unmarshal([]byte(out), &list); err != nil || len(list.Items) == 0 {
 		h.t.Fatalf("kzfast config: %v\n%s", err, out)
@@ -182,6 +195,14 @@ func (h *host) settings(program string, gateway *harness.Process) (lines []strin
 	}
 	slices.Sort(lines)
 	return lines
+}
+
+// adminSocketOf waits until the log of a gateway names its admin socket in dir. A backend's socket is elsewhere.
+func adminSocketOf(t *testing.T, gateway *harness.Process, dir string) string {
+	t.Helper()
+	socket := regexp.MustCompile(regexp.QuoteMeta(dir) + `/\S+\.sock`)
+	harness.Eventually(t, harness.Patience, func() bool { return socket.MatchString(gateway.Text(0)) }, "the log names no admin socket")
+	return socket.FindString(gateway.Text(0))
 }
 
 // ports returns the addresses on which the gateways listen. It omits ephemeral UDP ports, which DNS lookups open.

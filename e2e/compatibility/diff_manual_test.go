@@ -19,7 +19,6 @@ const (
 	patternsPage    = "docs/patterns.md"
 	commandLinePage = "docs/reference/command-line.md"
 	singlePageApp   = "run --front https://example.com/ --files /srv/app --behind /api,/ws=http://localhost:3000"
-	singlePageApp14 = "run --defaults 1.4 --front https://example.com/ --files /srv/app --behind /api,/ws=http://localhost:3000"
 	singlePageApp15 = "run --defaults 1.5 --front https://example.com/ --files /srv/app --behind /api,/ws=http://localhost:3000"
 	singleSignOn    = "run --defaults 1.5 --front https://app.example.com/ --behind http://127.0.0.1:3000 " +
 		"--forward-auth http://127.0.0.1:4180/ --forward-auth-path /oauth2/ --forward-auth-headers X-Auth-Request-Email"
@@ -88,7 +87,6 @@ var manualDeployments = []deployment{
 		probes: slices.Concat(probes("GET", app, "/ /api /api/users"), socketProbes(app, "/ws")),
 	},
 	{name: "single-page app", commands: []string{singlePageApp}, probes: port80("example.com")},
-	{name: "single-page app with defaults 1.4", commands: []string{singlePageApp14}, probes: port80("example.com")},
 	{name: "single-page app with defaults 1.5", commands: []string{singlePageApp15}, probes: port80("example.com")},
 	{
 		name: "single-page app without conventions", page: patternsPage,
@@ -97,11 +95,6 @@ var manualDeployments = []deployment{
 	{
 		name: "single-page app with a certificate and defaults 1.5", backends: []int{3000}, prepare: []string{makeCertificate},
 		env: []string{"KZFAST_CERTIFICATE=example.com.pem"}, commands: []string{singlePageApp15},
-		probes: slices.Concat(port80("example.com"), fileProbes("https://example.com"), appProbes("https://example.com")),
-	},
-	{
-		name: "single-page app with a certificate and defaults 1.4", backends: []int{3000}, prepare: []string{makeCertificate},
-		env: []string{"KZFAST_CERTIFICATE=example.com.pem"}, commands: []string{singlePageApp14},
 		probes: slices.Concat(port80("example.com"), fileProbes("https://example.com"), appProbes("https://example.com")),
 	},
 	{

@@ -108,13 +108,16 @@ func (o observer) observe(t *testing.T, s appScenario, m mix) results {
 }
 
 func (o observer) run(t *testing.T, s appScenario, m mix) results {
-	g := &webapp.Gateway{Program: m.gateway.gateway(t), Options: s.setup.options, File: s.setup.file, Defaults: s.defaults}
+	g := &webapp.Gateway{Program: m.gateway.gateway(t), Options: s.setup.options, File: s.setup.file}
+	if m.gateway != tree {
+		g.Defaults = "1.5" // which the tree has without being asked
+	}
 	if !s.app.isIrregular {
 		g.Metrics = documentedMetrics(t, version{harness.Latest})
 	}
 	app := o.byLibrary[m.library]
 	seen, found := app.Observe(t, s.route, g), make(results)
-	if latest := (version{harness.Latest}); m == (mix{latest, latest}) && s.worksFully() {
+	if latest := (version{harness.Latest}); m == (mix{latest, latest}) {
 		app.Verify(t, seen)
 	}
 	for key, value := range seen {

@@ -14,21 +14,17 @@ import (
 
 // An appScenario is an application behind one configuration.
 type appScenario struct {
-	app      *application
-	setup    setup
-	defaults string
-	route    webapp.Route
+	app   *application
+	setup setup
+	route webapp.Route
 }
 
-// A setup is a configuration, apart from the version of its defaults.
+// A setup is a configuration.
 type setup struct {
 	name    string
 	options webapp.Option
 	file    *webapp.File // nil for what 'kzfast new' writes
 }
-
-// releasedDefaults are the versions of the defaults that the latest release has. There will be no others. Every scenario runs with each.
-var releasedDefaults = []string{webapp.Unversioned, "1.4", "1.5"}
 
 // configFiles are configurations as users write them. Each is also a setup with grace, named "NAME+grace".
 var configFiles = map[string]*webapp.File{
@@ -55,8 +51,7 @@ type application struct {
 	program func(*testing.T, version) webapp.LibraryProgram // in place of make, for an application on a client library
 	setups  map[webapp.Route]string                         // names, separated by spaces
 
-	isIrregular   bool // its requests vary with timing, so it has no metrics to compare
-	needsDefaults bool // without a version of the defaults, grace and pages break parts of it
+	isIrregular bool // its requests vary with timing, so it has no metrics to compare
 }
 
 var applications = []*application{
@@ -80,16 +75,14 @@ var applications = []*application{
 	{name: "go-client", program: goProgram, setups: map[webapp.Route]string{
 		webapp.Plain: "none grace file+grace proxy+grace maximum+grace", webapp.OwnTLS: "all",
 	}},
-	{name: "sdks", make: webapp.SDKs, isIrregular: true, needsDefaults: true, setups: map[webapp.Route]string{webapp.Plain: eachOption}},
-	{name: "browser", make: webapp.Browser, isIrregular: true, needsDefaults: true, setups: map[webapp.Route]string{webapp.OwnTLS: "all"}},
+	{name: "sdks", make: webapp.SDKs, isIrregular: true, setups: map[webapp.Route]string{webapp.Plain: eachOption}},
+	{name: "browser", make: webapp.Browser, isIrregular: true, setups: map[webapp.Route]string{webapp.OwnTLS: "all"}},
 }
 
 func (app *application) scenarios() (list []appScenario) {
 	for _, route := range webapp.Routes {
 		for name := range strings.FieldsSeq(app.setups[route]) {
-			for _, defaults := range releasedDefaults {
-				list = append(list, appScenario{app, setupNamed(name), defaults, route})
-			}
+			list = append(list, appScenario{app, setupNamed(name), route})
 		}
 	}
 	return list
@@ -117,12 +110,7 @@ func setupNamed(name string) setup {
 	return s
 }
 
-// String returns the name of the scenario, such as "sockets/grace/unversioned/tls".
+// String returns the name of the scenario, such as "sockets/grace/tls".
 func (s appScenario) String() string {
-	return fmt.Sprintf("%s/%s/%s/%s", s.app.name, s.setup.name, strings.Replace(s.defaults, webapp.Unversioned, "unversioned", 1), s.route)
-}
-
-// worksFully reports whether every step of the application should succeed. Failed steps are compared like the others.
-func (s appScenario) worksFully() bool {
-	return !s.app.needsDefaults || s.defaults != webapp.Unversioned || s.setup.options&(webapp.Grace|webapp.Pages) == 0
+	return fmt.Sprintf("%s/%s/%s", s.app.name, s.setup.name, s.route)
 }

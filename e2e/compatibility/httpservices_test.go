@@ -93,6 +93,9 @@ func startHTTPServices(t *testing.T, constraint string) (old, now *harness.Membe
 	config := services + harness.Elements("security", harness.Elements("realm", realm),
 		"kz:gateway", harness.Elements("kz:bridge.directory", root+"/bridge", "kz:admin.realm", "staff"))
 	r.Members[0].Program = harness.Latest.Program(t)
+	for _, m := range r.Members {
+		m.Env = append(m.Env, "KZFAST_DEFAULTS=1.5")
+	}
 	return r.Run(0, config), r.Run(1, config)
 }
 

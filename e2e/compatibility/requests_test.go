@@ -90,7 +90,7 @@ func everydayAnswers(t *testing.T, program string) (answers [][]string) {
 			t.Fatal(err)
 		}
 	}
-	harness.Start(t, dir, "gateway", nil, program, "-config", filepath.Join(dir, "conf/gateway.xml")).WaitFor(harness.Started, 0, harness.Patience)
+	harness.Start(t, dir, "gateway", []string{"KZFAST_DEFAULTS=1.5"}, program, "-config", filepath.Join(dir, "conf/gateway.xml")).WaitFor(harness.Started, 0, harness.Patience)
 	for _, request := range everydayRequests {
 		words := strings.Fields(request)
 		addr := network + "." + words[0] + ":" + port

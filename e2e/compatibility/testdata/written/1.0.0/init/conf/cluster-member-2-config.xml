@@ -1,0 +1,161 @@
+<?xml version="1.0" encoding="UTF-8"?>
+<!-- Member 2 of a cluster of two. Start both, each in a terminal of its own:
+
+       bin/gateway.start -config conf/cluster-member-1-config.xml
+       bin/gateway.start -config conf/cluster-member-2-config.xml
+
+     Then open http://localhost:8001/ . Kill one, and its clients go on at the other.
+
+     Both are reached at localhost, whose port they share. That stands for a name with one address for
+     each member: web/extras/samples/cluster has the files for such a name. macOS has no 127.0.0.5
+     until you add it: sudo ifconfig lo0 alias 127.0.0.5
+
+     The members' files differ in the properties node.hostname, gateway.ip.address and cluster.port, and in
+     the name of the member. -->
+<gateway-config xmlns="http://xmlns.kaazing.org/2014/09/gateway" xmlns:kz="urn:kzfast:config:1">
+
+  <properties>
+    <property>
+      <!-- by which clients know the cluster -->
+      <name>gateway.hostname</name>
+      <value>localhost</value>
+    </property>
+    <property>
+      <!-- by which they know this member, once they were sent here -->
+      <name>node.hostname</name>
+      <value>127.0.0.5</value>
+    </property>
+    <property>
+      <name>gateway.ip.address</name>
+      <value>127.0.0.5</value>
+    </property>
+    <property>
+      <!-- where the members talk to one another, by TCP and UDP -->
+      <name>cluster.port</name>
+      <value>5943</value>
+    </property>
+    <property>
+      <!-- where they find each other, by multicast -->
+      <name>discovery.port</name>
+      <value>44444</value>
+    </property>
+    <property>
+      <!-- for operators -->
+      <name>gateway.base.port</name>
+      <value>8001</value>
+    </property>
+    <property>
+      <!-- for everybody -->
+      <name>gateway.extras.port</name>
+      <value>8001</value>
+    </property>
+  </properties>
+
+  <cluster>
+    <name>demoCluster</name>
+    <accept>tcp://${gateway.ip.address}:${cluster.port}</accept>
+    <connect>udp://224.2.2.44:${discovery.port}</connect>
+    <kz:name>member-2</kz:name>
+    <!-- The same file on all members. It keeps strangers out, and a login at one member is good at the others. -->
+    <kz:key-file>cluster.key</kz:key-file>
+  </cluster>
+
+  <service>
+    <name>extras-directory</name>
+    <description>The pages in web/extras</description>
+    <accept>http://${gateway.hostname}:${gateway.extras.port}/</accept>
+    <accept>http://127.0.0.1:${gateway.extras.port}/</accept>
+    <type>directory</type>
+    <properties>
+      <directory>/extras</directory>
+      <welcome-file>index.html</welcome-file>
+    </properties>
+    <accept-options>
+      <kz:tcp.reuse.port>enabled</kz:tcp.reuse.port>
+    </accept-options>
+  </service>
+
+  <!-- The public address of the cluster. Every member has it, and sends each client to one of them:
+       to the one it had before, if that lives. -->
+  <service>
+    <name>echo balancer</name>
+    <accept>ws://${gateway.hostname}:${gateway.extras.port}/echo</accept>
+    <accept>ws://127.0.0.1:${gateway.extras.port}/echo</accept>
+    <type>balancer</type>
+    <accept-options>
+      <kz:tcp.reuse.port>enabled</kz:tcp.reuse.port>
+    </accept-options>
+    <cross-site-constraint>
+      <allow-origin>http://${gateway.hostname}:${gateway.extras.port}</allow-origin>
+    </cross-site-constraint>
+  </service>
+
+  <!-- What this member offers behind it. A service of any type can stand behind a balancer. -->
+  <service>
+    <name>echo</name>
+    <description>Sends every message back</description>
+    <accept>ws://${node.hostname}:${gateway.extras.port}/echo</accept>
+    <balance>ws://${gateway.hostname}:${gateway.extras.port}/echo</balance>
+    <balance>ws://127.0.0.1:${gateway.extras.port}/echo</balance>
+    <type>echo</type>
+    <accept-options>
+      <ws.inactivity.timeout>30 seconds</ws.inactivity.timeout>
+    </accept-options>
+    <cross-site-constraint>
+      <allow-origin>http://${gateway.hostname}:${gateway.extras.port}</allow-origin>
+    </cross-site-constraint>
+  </service>
+
+  <service>
+    <name>commandcenter-directory</name>
+    <description>The Command Center: what goes on in the cluster, for operators</description>
+    <accept>http://${gateway.hostname}:${gateway.base.port}/commandcenter</accept>
+    <accept>http://127.0.0.1:${gateway.base.port}/commandcenter</accept>
+    <type>directory</type>
+    <properties>
+      <directory>/commandcenter</directory>
+    </properties>
+    <accept-options>
+      <kz:tcp.reuse.port>enabled</kz:tcp.reuse.port>
+    </accept-options>
+  </service>
+
+  <!-- Its realm and role decide who gets into the Command Center. Programs that spoke to KAAZING Gateway's
+       management service find it here. -->
+  <service>
+    <name>SNMP Management</name>
+    <accept>ws://${node.hostname}:${gateway.base.port}/snmp</accept>
+    <type>management.snmp</type>
+    <realm-name>demo</realm-name>
+    <authorization-constraint>
+      <require-role>ADMINISTRATOR</require-role>
+    </authorization-constraint>
+  </service>
+
+  <security>
+    <realm>
+      <name>demo</name>
+      <description>Who may log in</description>
+      <authentication>
+        <http-challenge-scheme>Basic</http-challenge-scheme>
+        <login-modules>
+          <login-module>
+            <type>file</type>
+            <success>required</success>
+            <options>
+              <file>jaas-config.xml</file>
+            </options>
+          </login-module>
+        </login-modules>
+      </authentication>
+    </realm>
+  </security>
+
+  <kz:gateway>
+    <!-- A line for each request and each conversation. The gateway's own log goes to the terminal. -->
+    <kz:access.log>../log/access-2.log</kz:access.log>
+    <!-- What the JavaScript client of KAAZING Gateway needs where WebSockets are blocked. -->
+    <kz:bridge.directory>../web/bridge</kz:bridge.directory>
+  </kz:gateway>
+
+</gateway-config>

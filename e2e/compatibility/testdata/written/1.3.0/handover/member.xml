@@ -1,0 +1,43 @@
+<?xml version="1.0" encoding="UTF-8"?>
+<!-- Made by 'kzfast new'. After a change: 'kzfast check' this file, then 'kzfast reload'; WebSockets stay open (exceptions: zero-downtime.md).
+     The pages named below are in https://github.com/kzfast/kzfast/tree/main/docs; reference/configuration.md lists all settings. -->
+<gateway-config xmlns:kz="urn:kzfast:config:1">
+
+  <service>
+    <name>server</name>
+    <!-- The address that clients connect to. -->
+    <accept>ws://localhost:8107/</accept>
+    <!-- The backend. -->
+    <connect>ws://127.0.0.1:7002/</connect>
+    <connect>ws://127.0.0.1:7003/</connect>
+    <type>proxy</type>
+    <properties>
+      <!-- Passes the client's IP address, in place of a forged one. -->
+      <kz:client.ip.header>X-Real-IP</kz:client.ip.header>
+      <!-- Passes the prefix that is stripped from the path, in place of a forged one. -->
+      <kz:prefix.header>X-Forwarded-Prefix</kz:prefix.header>
+      <!-- Spreads clients over the servers. For sticky sessions and health checks: load-balancing.md -->
+      <kz:connect.policy>least-connections</kz:connect.policy>
+      <!-- WebSocket clients stay connected while a server restarts: zero-downtime.md -->
+      <kz:handover>resume</kz:handover>
+    </properties>
+    <accept-options>
+      <!-- A client that sends a larger message is closed with 1009. -->
+      <ws.maximum.message.size>32m</ws.maximum.message.size>
+    </accept-options>
+    <connect-options>
+      <!-- Forwards the client's path, query, cookies and headers to the backend, which accepts or rejects the handshake. -->
+      <kz:connect.request>client</kz:connect.request>
+      <!-- Passes on the client's Host header, which the backend may compare with Origin. Use back-end
+           if the backend only serves its own host name. -->
+      <kz:connect.host>public</kz:connect.host>
+    </connect-options>
+    <!-- Pages from other origins are refused. To allow an origin:
+    <cross-site-constraint><allow-origin>https://www.example.com</allow-origin></cross-site-constraint> -->
+  </service>
+
+  <kz:gateway>
+    <kz:log.timestamps>enabled</kz:log.timestamps>
+  </kz:gateway>
+
+</gateway-config>
