@@ -18,6 +18,7 @@ import (
 	"github.com/kzfast/kzfast/internal/gateway/listeners/refusals"
 	"github.com/kzfast/kzfast/internal/gateway/login"
 	"github.com/kzfast/kzfast/internal/gateway/members"
+	"github.com/kzfast/kzfast/internal/session/clientlimit"
 )
 
 // Options say what balancers need of the gateway.
@@ -71,6 +72,10 @@ type balancer struct {
 	unserved bool // this member has nothing behind it that is built here
 	verified bool // clients have to show a certificate
 
+	// networks has the allow and deny lists of this member's services behind the balancer. It is empty with a cluster
+	// key, which lets the serving member see the address of a relayed client.
+	networks []clientlimit.Networks
+
 	*counts
 }
 
@@ -93,6 +98,11 @@ func (l *Balancers) NewBalancer(r *front.Route, s *conf.Service, a *conf.Accept)
 	}
 	if p.Affinity == balance.ByFreeCookie && l.keepsSessions(a.URI) {
 		b.affinity = balance.ByCookie
+	}
+	for _, behind := range l.Config.BalancedBy(a.URI) {
+		if c := behind.AcceptOptions.Clients; l.Vouchers == nil && len(c.Allow)+len(c.Deny) > 0 {
+			b.networks = append(b.networks, clientlimit.NewNetworks(c.Allow, c.Deny))
+		}
 	}
 	l.list = append(l.list, b)
 	return b

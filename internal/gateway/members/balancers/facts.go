@@ -2,11 +2,13 @@ package balancers
 
 import (
 	"net/netip"
+	"slices"
 	"time"
 
 	"github.com/kzfast/kzfast/balance"
 	"github.com/kzfast/kzfast/internal/front"
 	"github.com/kzfast/kzfast/internal/gateway/listeners/accept"
+	"github.com/kzfast/kzfast/internal/session/clientlimit"
 	"github.com/kzfast/kzfast/wsproto/wsx"
 )
 
@@ -88,5 +90,13 @@ func (c clientTable) relayAddress(t *balance.Target) (netip.AddrPort, bool) {
 	// Without a cluster key, the relay cannot vouch for the client's certificate to another member.
 	losesLogin := c.all.Vouchers == nil && accept.CertificateOn(c.client) != nil && c.all.Logins.Certificates()
 	addr, ok := c.all.Dial.Address(t.Host, t.Port)
-	return addr, ok && !losesLogin && c.all.Relays.Reach(t)
+	return addr, ok && !losesLogin && (t.Local || !c.isDenied()) && c.all.Relays.Reach(t)
+}
+
+// isDenied reports whether a service behind the balancer denies the client's address. Such a client is not relayed to a
+// member that would see another address. It stays here instead, where that service refuses it.
+func (c clientTable) isDenied() bool {
+	return slices.ContainsFunc(c.networks, func(n clientlimit.Networks) bool {
+		return n.Denies(c.client.RemoteAddr().Addr()) != clientlimit.None
+	})
 }

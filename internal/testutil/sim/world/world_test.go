@@ -69,7 +69,7 @@ func startCluster(w *World) (all []*Gateway) {
 	hosts := []*Host{w.Host("gw1"), w.Host("gw2"), w.Host("gw3")}
 	for _, h := range hosts {
 		all = append(all, h.StartGateway(member(w, h.Name, fmt.Sprintf(
-			"<cluster><name>test</name><accept>tcp://%v:5942</accept><connect>tcp://gw1.test:5942</connect></cluster>", h.Addr))))
+			"<cluster><name>test</name><accept>tcp://%v:5942</accept><connect>tcp://gw1.test:5942</connect><kz:insecure>enabled</kz:insecure></cluster>", h.Addr))))
 	}
 	return all
 }

@@ -1,0 +1,58 @@
+package gateway
+
+import (
+	"bufio"
+	"fmt"
+	"net"
+	"net/http"
+	"strings"
+	"testing"
+)
+
+// Members on loopback relay from 127.0.0.1, so a list with that address admits every relay.
+const (
+	relayInsider  = "127.0.0.1"
+	relayOutsider = "127.0.0.9"
+)
+
+// withClientRule adds an accept option to the echo service, and makes the balancer relay about half of its clients.
+func withClientRule(services, rule string) string {
+	return strings.Replace(spread(services), "<type>echo</type>", "<type>echo</type><accept-options>"+rule+"</accept-options>", 1)
+}
+
+// upgradeFrom sends a handshake from an address to the first member's balancer.
+func (p *pair) upgradeFrom(from string) (status int, c net.Conn) {
+	p.t.Helper()
+	c = dialFrom(p.t, from, hostPort(p.ips[0], p.port))
+	fmt.Fprintf(c, "GET /echo HTTP/1.1\r\nHost: %s\r\n%s\r\n\r\n", p.front, strings.Join(upgradeHeaders, "\r\n"))
+	r, err := http.ReadResponse(bufio.NewReader(c), nil)
+	if err != nil {
+		p.t.Fatal(err)
+	}
+	return r.StatusCode, c
+}
+
+func TestKeylessRelayObeysNetworkLists(t *testing.T) {
+	t.Parallel()
+	allow, deny := "<kz:client.allow>"+relayInsider+"</kz:client.allow>", "<kz:client.deny>"+relayOutsider+"</kz:client.deny>"
+	for i, c := range []struct {
+		name          string
+		entry, target string // the rules of the two members
+	}{
+		{"allow", allow, allow},
+		{"deny", deny, deny},
+		{"only the entry member has the rule", allow, ""},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			t.Parallel()
+			ips := [2]string{fmt.Sprintf("127.0.67.%d", 2*i+1), fmt.Sprintf("127.0.67.%d", 2*i+2)}
+			p := newPairOf(t, ips, func(i int, services string) string { return withClientRule(services, []string{c.entry, c.target}[i]) })
+			p.connectUntilEachServes(2, func() { p.upgradeFrom(relayInsider) })
+			for range 30 {
+				if status, _ := p.upgradeFrom(relayOutsider); status != http.StatusForbidden {
+					t.Fatalf("an outsider gets %d, want 403", status)
+				}
+			}
+		})
+	}
+}
