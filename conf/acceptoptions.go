@@ -41,6 +41,7 @@ type AcceptOptions struct {
 	Without             Carriers         // those that kz:ws.carriers does not name, none
 	WSEStrict           bool             `conf:"kz:wse.strict"`
 	NoConventions       bool             `conf:"kz:kaazing.conventions"`
+	BehindGateway       bool             `conf:"http.transport,derived"` // a service at the other end of a tunnel or a pipe has read every request
 	CookieAPI           bool             `conf:"kz:http.cookie.api"`
 	MaximumPendingBytes int64            `conf:"kz:maximum.pending.bytes"`
 	MaximumHeldBytes    int64            `conf:"kz:maximum.pending.bytes,except"` // for a client between two of its requests
@@ -123,7 +124,8 @@ var acceptBlock = blockOf("accept-options",
 	row("kz:ws.protocols", CSV, "", "Subprotocols to accept. The client's first match is selected").unset("any for proxies, otherwise none").on(webSocketMessages),
 	row("kz:ws.carriers", CSV, "native,emulated", "Allowed WebSocket transports: `native` (RFC 6455) and `emulated` (over HTTP requests). The schemes `wsn` and `wse` also select one").withKeywords("native", "emulated").each(carrierFault).on(webSocketAccepts),
 	row("kz:wse.strict", Switch, "disabled", "Enforce the WebSocket emulation specification strictly").on(webSocketAccepts),
-	oneOf("kz:kaazing.conventions", "on", "Interpret the [paths, query parameters and headers](kaazing.md#request-conventions) of KAAZING Gateway's clients. With `off`, an `http.proxy` forwards them untouched", means("on", false), means("off", true)).on(httpAccepts),
+	oneOf("kz:kaazing.conventions", "on", "Interpret the [paths, query parameters and headers](kaazing.md#request-conventions) of KAAZING Gateway's clients. With `off`, an `http.proxy` forwards them untouched", means("on", false), means("off", true)).on(httpAccepts).
+		when("off", webSites).inKaazingFiles("on"),
 	oneOf("kz:http.cookie.api", "compat", "Cookie helper for KAAZING Gateway's JavaScript client", means("compat", true), means("off", false)).on(httpAccepts),
 	row("kz:maximum.pending.bytes", Size, "16M", "Send queue size at which a connection is reset").
 		except("1M", "for emulated WebSockets and event streams").zeroIsDefault().on(sessionAccepts.or(handoverHTTPProxies), notBalancers),

@@ -25,7 +25,7 @@ func (c *Config) dialedURIs() (list []dialedURI) {
 	for s := range c.Started {
 		for _, u := range s.Connects {
 			if address := s.Carrier(u).URI; isIPv6(u) || isIPv6(address) {
-				list = append(list, dialedURI{s.Pos, fmt.Sprintf("service %q: <connect>", shown(s.Name)), u, address, s.ConnectOptions.PublicHost, true})
+				list = append(list, dialedURI{s.Pos, fmt.Sprintf("service %q: <connect>", shown(s.Name)), u, address, s.SendsPublicHost(u), true})
 			}
 		}
 		if u := s.ForwardAuth.Server; isIPv6(u) {

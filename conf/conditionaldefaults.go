@@ -1,10 +1,13 @@
 package conf
 
-import "reflect"
+import (
+	"reflect"
+	"slices"
+)
 
 // A conditionalDefault replaces the default of a row for the services that it suits.
 type conditionalDefault struct {
-	value string // as it would be written; "" if the row has none
+	value string // as it would be written
 	condition
 }
 
@@ -15,9 +18,10 @@ type condition struct {
 	holds func(n *node, s *Service) bool
 }
 
-// when gives the row another default for the services in its scope that meet a condition.
+// when gives the row another default for the services in its scope that meet a condition. Of several that
+// suit a service, the last counts.
 func (e Entry) when(value string, c condition) Entry {
-	e.conditional = conditionalDefault{value, c}
+	e.conditional = append(slices.Clip(e.conditional), conditionalDefault{value, c})
 	return e
 }
 
@@ -56,9 +60,12 @@ func (e *Entry) defaultFor(k Kind, n *node, s *Service) string {
 	if k == KaazingFile && e.original != nil {
 		return *e.original
 	}
-	if e.conditional.value != "" && e.conditional.holds(n, s) {
+	for _, c := range slices.Backward(e.conditional) {
+		if !c.holds(n, s) {
+			continue
+		}
 		if _, missed := e.missedBy(s); !missed {
-			return e.conditional.value
+			return c.value
 		}
 	}
 	return e.Default

@@ -8,17 +8,18 @@ import (
 
 // ConnectOptions are the options of the connecting side (§10.2).
 type ConnectOptions struct {
-	Transports           Transports     // see Service.Carrier
-	Keepalive            bool           `conf:"http.keepalive"`
-	KeepaliveTimeout     time.Duration  `conf:"http.keepalive.timeout"`
-	KeepaliveConnections int            `conf:"http.keepalive.connections"` // 0: no limit
-	InactivityTimeout    time.Duration  `conf:"ws.inactivity.timeout"`      // 0 off
-	MaximumRedirects     int            `conf:"http.maximum.redirects"`
-	AuthAttempts         int            `conf:"http.max.authentication.attempts"`
-	UDPInterface         string         `conf:"udp.interface"`
-	ProxyProtocol        bool           `conf:"kz:proxy.protocol"`
-	ClientRequest        bool           `conf:"kz:connect.request"`
-	PublicHost           bool           `conf:"kz:connect.host"`
+	Transports           Transports    // see Service.Carrier
+	Keepalive            bool          `conf:"http.keepalive"`
+	KeepaliveTimeout     time.Duration `conf:"http.keepalive.timeout"`
+	KeepaliveConnections int           `conf:"http.keepalive.connections"` // 0: no limit
+	InactivityTimeout    time.Duration `conf:"ws.inactivity.timeout"`      // 0 off
+	MaximumRedirects     int           `conf:"http.maximum.redirects"`
+	AuthAttempts         int           `conf:"http.max.authentication.attempts"`
+	UDPInterface         string        `conf:"udp.interface"`
+	ProxyProtocol        bool          `conf:"kz:proxy.protocol"`
+	RequestForwarding    `conf:"kz:connect.request"`
+	PublicHost           bool           `conf:"kz:connect.host"`         // see Service.SendsPublicHost
+	HostByBackend        bool           `conf:"kz:connect.host,derived"` // PublicHost is the default, and suits only some backends
 	Via                  bool           `conf:"kz:connect.via"`
 	Sources              []netip.Prefix `conf:"kz:connect.source"` // see SourceAddrs
 	SourcesPos           Pos
@@ -33,11 +34,11 @@ var (
 	}}
 	secureBackends = backendsWith("secure backends and tunnels", func(u URI, c Carrier) bool { return u.Secure() || c.Option != "" })
 
-	// A WebSocket backend's redirect goes to the client with kz:connect.request, and would miss a PROXY header.
-	redirectingBackends = scope{name: "HTTP backends, and to WebSocket backends without `kz:connect.request` or `kz:proxy.protocol`", includes: func(s *Service) bool {
+	// A WebSocket backend's redirect goes to the client with kz:connect.request client, and would miss a PROXY header.
+	redirectingBackends = scope{name: "HTTP backends, and to WebSocket backends without `kz:connect.request` `client` or `kz:proxy.protocol`", includes: func(s *Service) bool {
 		o := &s.ConnectOptions
 		return slices.ContainsFunc(s.Connects, func(u URI) bool {
-			return slices.Contains(httpSchemes, u.Scheme) || u.webSocket() && !(s.Proxy != nil && o.ClientRequest) && !o.ProxyProtocol
+			return slices.Contains(httpSchemes, u.Scheme) || u.webSocket() && !(s.Proxy != nil && o.ClientRequest && !o.NoOrigin) && !o.ProxyProtocol
 		})
 	}}
 
@@ -75,8 +76,7 @@ var connectBlock = blockOf("connect-options",
 	row("http.max.authentication.attempts", Integer, "0", "Retries after a backend's 401").as(Ignored, "a backend's 401 is passed on to the client"),
 	row("udp.interface", Name, "", "Interface for a UDP backend").on(udpFeeds),
 ).with(transportRows(connectSide)...).with(outerRows...).with(
-	oneOf("kz:connect.request", "own", "Handshake that `proxy` sends to a WebSocket backend. `own`: only the connect URI. `client`: the client's path, query, headers and cookies; the backend's response is passed back", means("own", false), means("client", true)).on(webSocketProxies).
-		when("client", directWebSockets).inKaazingFiles("own"),
+	connectRequestRow,
 	oneOf("kz:connect.host", "back-end", "`Host` header for the backend: the backend's own, or the public host that the client requested", means("back-end", false), means("public", true)).on(forwardingProxies).
 		when("public", plainBackends).inKaazingFiles("back-end"),
 	row(sourceOption, Networks, "", "Source addresses for backend connections and health checks, such as `10.0.0.5,10.0.0.6`. A network stands for this host's addresses within it. Each adds about 28,000 connections to one backend address").unset("the system's choice").on(dialedBackends),

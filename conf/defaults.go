@@ -23,7 +23,7 @@ func (e Entry) unset(applies string) Entry { e.Unset = applies; return e }
 // shownDefault is the default in the words of the reference.
 func (e *Entry) shownDefault() string {
 	text := e.shownPlainDefault()
-	if c := e.conditional; c.value != "" {
+	for _, c := range e.conditional {
 		text = c.value + " " + c.text + "; otherwise " + text
 	}
 	if e.original != nil {

@@ -53,7 +53,7 @@ func dumpValue(b *strings.Builder, v reflect.Value, path string) {
 			if f := v.Type().Field(i); !f.Anonymous {
 				name = strings.TrimPrefix(path+"."+f.Name, ".")
 			}
-			if word := wordOf(v, i); word != "" {
+			if word := wordOf(v, i); word != "" && !v.Type().Field(i).Anonymous {
 				fmt.Fprintf(b, "%s = %s\n", name, word)
 			} else {
 				dumpValue(b, v.Field(i), name)

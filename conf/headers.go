@@ -14,7 +14,6 @@ type HeaderOptions struct {
 	Roles             string `conf:"kz:roles.header"`
 	ClientIP          string `conf:"kz:client.ip.header"`
 	Prefix            string `conf:"kz:prefix.header"`
-	KeepPrivate       bool   `conf:"kz:forwarded.keep"`
 	Request, Response HeaderChanges
 }
 
@@ -38,23 +37,9 @@ const (
 	responseRemove = "kz:response.header.remove"
 )
 
-var (
-	requestBackends = backendsWith("HTTP, gRPC, `ws` and `wss` backends", func(u URI, _ Carrier) bool {
-		return u.plainWebSocket() || u.IsGRPC() || slices.Contains(httpSchemes, u.Scheme)
-	})
-	describingClients = scope{
-		name:    "services with either header that pass the client's request on",
-		warning: " without <kz:client.ip.header> or <kz:prefix.header>, or in a proxy without <kz:connect.request> client; add that, or remove it",
-		includes: func(s *Service) bool {
-			if s.HTTPProxy != nil {
-				return s.HTTPProxy.Headers.describesClient()
-			}
-			return s.Proxy != nil && s.Proxy.Headers.describesClient() && s.ConnectOptions.ClientRequest
-		},
-	}
-)
-
-func (o *HeaderOptions) describesClient() bool { return o.ClientIP != "" || o.Prefix != "" }
+var requestBackends = backendsWith("HTTP, gRPC, `ws` and `wss` backends", func(u URI, _ Carrier) bool {
+	return u.plainWebSocket() || u.IsGRPC() || slices.Contains(httpSchemes, u.Scheme)
+})
 
 var headerRows = append([]Entry{
 	row("kz:user.header", Name, "", "Header that [passes the authenticated user](../authentication.md#pass-the-user-to-the-backend) to the backend, such as `Remote-User`. Clients cannot spoof it, even with other case or punctuation").unset("none"),
@@ -63,8 +48,7 @@ var headerRows = append([]Entry{
 		sendsHeader("X-Real-IP"),
 	row("kz:prefix.header", Name, "", "Header that passes the stripped path prefix to the backend, such as `X-Forwarded-Prefix`. Its value is `/app` for the accept `/app/` and the connect `/`. It replaces the client's header. If nothing is stripped, or the accept's path does not end in the connect path, the client's header is removed and none is sent").withKeywords(none).unset("none").on(requestBackends).
 		sendsHeader("X-Forwarded-Prefix"),
-	oneOf("kz:forwarded.keep", "none", "`private` passes on the headers named by `kz:client.ip.header` and `kz:prefix.header` if a client with a private or loopback IP, such as a proxy that is not in `kz:trusted.proxies`, has sent them",
-		means("none", false), means("private", true)).on(describingClients),
+	row("kz:forwarded.keep", Name, "", "Headers of private peers to pass on").as(Ignored, "only the proxies in kz:trusted.proxies are believed; list yours there"),
 	row("kz:request.header.set", Name, "", "[Header](../reverse-proxy.md#set-and-remove-headers) for each request to the backend, as `Name: value`. It replaces the client's").times(0, Many),
 	row("kz:request.header.remove", Name, "", "Headers to remove from requests, separated by commas").times(0, Many),
 }, responseRows...)

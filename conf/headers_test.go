@@ -23,9 +23,9 @@ const forwarding = "<connect-options><kz:connect.request>client</kz:connect.requ
 func TestHeaderOptionsAreReadAsPeopleTypeThem(t *testing.T) {
 	properties := element(requestSet, " x-a :b: c ") + element(requestSet, "\n  X-Empty:\n") + element(requestRemove, "A,b , C\nD,") + element(requestRemove, "E") +
 		element(responseSet, "Link: a") + element(responseSet, "Link: b") + element(responseRemove, "Server") +
-		element(clientIPHeader, "\n X-Real-IP ") + element(prefixHeader, "x-forwarded-prefix") + element("kz:forwarded.keep", " Private ")
+		element(clientIPHeader, "\n X-Real-IP ") + element(prefixHeader, "x-forwarded-prefix")
 	want := HeaderOptions{
-		ClientIP: "X-Real-IP", Prefix: "x-forwarded-prefix", KeepPrivate: true,
+		ClientIP: "X-Real-IP", Prefix: "x-forwarded-prefix",
 		Request:  HeaderChanges{[]Header{{"x-a", "b: c"}, {"X-Empty", ""}}, []string{"A", "b", "C", "D", "E"}},
 		Response: HeaderChanges{[]Header{{"Link", "a"}, {"Link", "b"}}, []string{"Server"}},
 	}
@@ -72,7 +72,6 @@ func TestWrongProxyOptionNamesPlaceAndRemedy(t *testing.T) {
 		{"ws", prefixHeader, "/app|off", "", "such as X-Forwarded-Prefix"},
 		{"ws", prefixHeader, "Content_Length|Kz-Prefix", "", "kzfast handles itself"},
 		{"tcp", clientIPHeader, "X-Real-IP", "", "no effect"},
-		{"ws", "kz:forwarded.keep", "all", "", "none, private"},
 		{"ws", rolesHeader, "Remote-Groups", "", "add a <realm-name>"},
 		{"tcp", userHeader, "Remote-User", "", "<kz:proxy.protocol>"},
 		{"ws", requestSet, "X-A: hunter2", redirects, "set that to 0"},

@@ -34,8 +34,7 @@ type HTTPProxyProperties struct {
 	Headers             HeaderOptions
 	Upstream            Upstream
 
-	describesResumableClients bool
-	hasConnectTimeout         bool // ConnectTimeout is written, and is not just the default
+	hasConnectTimeout bool // ConnectTimeout is written, and is not just the default
 }
 
 // BackendTLSTimeout returns the kz:connect.timeout that also applies to the TLS handshakes with the backends of s, or 0
@@ -46,10 +45,6 @@ func (s *Service) BackendTLSTimeout() time.Duration {
 	}
 	return 0
 }
-
-// DescribesResumableClients reports whether the handshakes of resumable WebSockets get X-Forwarded-* headers although
-// requests do not. They did in release 1.3.0, so they do with its defaults unless use-forwarded is written.
-func (p *HTTPProxyProperties) DescribesResumableClients() bool { return p.describesResumableClients }
 
 // InjectsForwarded reports whether backends get forwarding headers from this gateway.
 func (p *HTTPProxyProperties) InjectsForwarded() bool { return p.UseForwarded == mode.Inject }
@@ -73,7 +68,7 @@ var httpProxyType = &serviceType{
 		oneOf("kz:location.paths", "auto", "Whose path an [ambiguous absolute `Location`](redirects.md#redirects-of-a-backend) has: `back-end` adds the stripped prefix, `public` does not, `auto` decides by the request",
 			means("auto", mode.AutoPaths), means("back-end", mode.BackendPaths), means("public", mode.PublicPaths)).
 			on(needing("rewrite-location", "enable that, or remove it", func(s *Service) bool { return s.HTTPProxy.RewriteLocation })),
-		oneOf("use-forwarded", "ignore", "`Forwarded` and `X-Forwarded-*` headers: `inject` adds them, `ignore` passes them on, `exclude` removes them. Unless it is written, [resumable WebSockets](protocol.md#forwarding-headers-of-resumable-websockets) get `X-Forwarded-*` in a KAAZING file too",
+		oneOf("use-forwarded", "ignore", "`Forwarded` and `X-Forwarded-*` headers: `inject` writes them, and keeps only [those of trusted proxies](proxied-requests.md#forwarding-headers). `ignore` passes them on, and `exclude` removes them",
 			means("inject", mode.Inject), means("ignore", mode.Ignore), means("exclude", mode.Exclude)).breaking("S-9", "S-9").when("inject", firstHop).inKaazingFiles("ignore"),
 		forwardedHeaderRow,
 		oneOf("kz:errors", "standard", "Status for backend failures: 502, 503 or 504 by cause, or (`compat`) always 504", means("standard", false), means("compat", true)),
@@ -100,8 +95,8 @@ func (l *loader) checkHTTPProxy(n *node, s *Service, p settings) {
 	x.CookiePaths = mappings(properties.all("cookie-path-mapping"))
 	x.Locations = mappings(properties.all("location-mapping"))
 	l.checkHeaders(n, s, p, &x.Headers)
-	// The outer gateway would count as a proxy in front. Release 1.2.0, whose results that rule restores, had no prefix header.
-	if x.LocationPaths == mode.AutoPaths && x.Headers.Prefix != "" && innerGateways.includes(s) {
+	// The outer gateway would count as a proxy in front.
+	if x.LocationPaths == mode.AutoPaths && x.Headers.Prefix != "" && s.AcceptOptions.BehindGateway && innerGateways.includes(s) {
 		x.LocationPaths = mode.BackendPaths
 	}
 	if x.ForwardsDots && s.ForwardAuth.IsOn() {

@@ -103,13 +103,14 @@ func (l *loader) checkClientRequest(n *node, s *Service) {
 	if !o.ClientRequest {
 		return
 	}
+	written := l.connectSettings(n).text(connectRequestRow.Name)
 	switch i := slices.IndexFunc(s.Connects, func(u URI) bool { return !u.plainWebSocket() }); {
 	case !slices.ContainsFunc(s.Connects, URI.plainWebSocket):
-		o.ClientRequest = false // it may stand in service-defaults for others
+		o.RequestForwarding = RequestForwarding{} // it may stand in service-defaults for others
 	case i >= 0:
-		l.errorf(n.pos, "KZ-16", "%s: <kz:connect.request> client cannot be used with %s, which cannot receive a WebSocket client's request; remove one of the two", l.service(n), s.Connects[i])
+		l.errorf(n.pos, "KZ-16", "%s: <kz:connect.request> %s cannot be used with %s, which cannot receive a WebSocket client's request; remove one of the two", l.service(n), written, s.Connects[i])
 	case s.Proxy.ConnectStrategy != mode.Immediate:
-		l.errorf(n.pos, "KZ-16", "%s: <kz:connect.request> client cannot be used with <connect.strategy> %s: the backend responds to the client's request, so it is only connected when that arrives; remove one of the two", l.service(n), wordFor(strategyWords, s.Proxy.ConnectStrategy))
+		l.errorf(n.pos, "KZ-16", "%s: <kz:connect.request> %s cannot be used with <connect.strategy> %s: the backend responds to the client's request, so it is only connected when that arrives; remove one of the two", l.service(n), written, wordFor(strategyWords, s.Proxy.ConnectStrategy))
 	}
 }
 
@@ -127,6 +128,7 @@ func (l *loader) checkProxy(n *node, s *Service, p settings) {
 	l.needConnect(n, s, p.has("connect"))
 	l.checkProxySchemes(n, s)
 	l.suggestHTTPProxy(n, s)
+	l.noteLostRequests(n, s)
 	x := s.Proxy
 	if slices.ContainsFunc(s.Connects, s.reverses) { // tunnels are what waits for clients
 		if x.PreparedConnections = 0; x.ConnectStrategy == mode.Prepared {

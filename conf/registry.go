@@ -35,7 +35,7 @@ type Entry struct {
 	meanings     []any                                 // of Values, in their order; nil for a label
 	scopes       []scope                               // all of which a service must be in for it to have an effect
 	exception    exception                             // a second default
-	conditional  conditionalDefault                    // see when
+	conditional  []conditionalDefault                  // see when
 	original     *string                               // see inKaazingFiles
 	zeroDefaults bool                                  // a written 0 selects the default
 	emptyIsUnset bool                                  // see unsetIfEmpty

@@ -165,11 +165,12 @@ func (l *loader) resolveProperties(n *node, s *Service, t *serviceType) {
 		}
 	}
 	p.fill(properties)
+	s.AcceptOptions.BehindGateway = l.isBehindGateway(s)
 	if s.Proxy != nil {
 		l.connectInProperties(n, s, p)
 	}
 	l.applyDefaults(n, s, l.acceptSettings(n), &s.AcceptOptions)
-	l.applyDefaults(n, s, l.connectSettings(n), &s.ConnectOptions)
+	l.applyConnectDefaults(n, s)
 	l.applyDefaults(n, s, p, properties)
 	if t.check != nil {
 		t.check(l, n, s, p)

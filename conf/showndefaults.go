@@ -97,7 +97,10 @@ func (e *Entry) defaultIn(field reflect.Value) string {
 	if reflect.DeepEqual(original, field.Interface()) || e.Default == "" && field.IsZero() {
 		return cmp.Or(e.Unset, e.Default)
 	}
-	texts := []string{e.exception.value, e.conditional.value}
+	texts := []string{e.exception.value}
+	for _, c := range e.conditional {
+		texts = append(texts, c.value)
+	}
 	if e.original != nil {
 		if field.IsZero() && *e.original == "" {
 			return "unset"

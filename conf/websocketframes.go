@@ -8,8 +8,8 @@ var (
 	}}
 
 	// Only a backend that responds before the client is accepted can decide on compression.
-	forwardedHandshakes = condition{"for an `http.proxy` with `kz:handover` or `kz:client.grace`, and for a `proxy` " + directWebSockets.text, func(n *node, s *Service) bool {
-		return framingSites.includes(s) || directWebSockets.holds(n, s)
+	forwardedHandshakes = condition{"for an `http.proxy` with `kz:handover` or `kz:client.grace`, and for a `proxy` " + forwardableHandshakes.text, func(n *node, s *Service) bool {
+		return framingSites.includes(s) || forwardableHandshakes.holds(n, s)
 	}}
 )
 

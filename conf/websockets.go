@@ -23,9 +23,6 @@ func (l *loader) webSocketsOf(n *node, httpProxy *Service) *Service {
 		l.warnf(p.pos("kz:client.grace"), "KZ-16", "%s: <kz:client.grace> applies only to event streams here; for WebSockets it %s", l.service(n), obstacle)
 		return nil
 	}
-	// Behind a tunnel, the outer gateway has described the client.
-	httpProxy.HTTPProxy.describesResumableClients = !handsOver && l.kind == KaazingFile && !p.has("use-forwarded") &&
-		!slices.ContainsFunc(httpProxy.Accepts, func(a *Accept) bool { return a.Reversed })
 	s := *httpProxy
 	s.Site, s.OnlyResumable = httpProxy, !handsOver
 	s.Name, s.Type, s.Accepts, s.Connects, s.Balances = httpProxy.Name+webSocketsSuffix, "proxy", nil, nil, nil
@@ -42,7 +39,7 @@ func (l *loader) webSocketsOf(n *node, httpProxy *Service) *Service {
 	// These have conditional defaults, which the site has and the elements lack.
 	s.Proxy.Upstream, s.Proxy.Headers = httpProxy.HTTPProxy.Upstream, httpProxy.HTTPProxy.Headers
 	s.Proxy.ForwardControl, s.Proxy.Resume = httpProxy.HTTPProxy.ForwardControl, httpProxy.HTTPProxy.Resume
-	s.ConnectOptions.ClientRequest, s.ConnectOptions.ProxyProtocol = true, false
+	s.ConnectOptions.RequestForwarding, s.ConnectOptions.ProxyProtocol = RequestForwarding{ClientRequest: true}, false
 	if o := l.acceptSettings(n); !o.has("ws.maximum.message.size") {
 		s.AcceptOptions.MaximumMessageSize = exceptionOf[int64](o, "ws.maximum.message.size")
 	}

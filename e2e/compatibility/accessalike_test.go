@@ -16,7 +16,7 @@ import (
 func TestReleasesServeAuthorizedClientsAlike(t *testing.T) {
 	t.Parallel()
 	release, tree := harness.AccessStarter(t, harness.Latest.Program(t)), harness.AccessStarter(t, harness.Kzfast(t))
-	o := accessmodel.Options{Port: harness.FreePort(), Authorized: true}
+	o := accessmodel.Options{Port: harness.FreePort(), Portable: true, Authorized: true}
 	lab := accessmodel.NewLab(t, o.Port)
 	compared := 0
 	var differences [][2]*accessmodel.Observation

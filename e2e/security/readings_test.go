@@ -131,7 +131,7 @@ type protectedSite struct {
 func newProtectedSite(t *testing.T, address string, protected accessmodel.Accept) *protectedSite {
 	protected.Name = "protected"
 	public := &accessmodel.Accept{Name: "public", Kind: accessmodel.HTTPProxy, Host: accessmodel.AnyHost, Path: "/"}
-	c := &accessmodel.Config{Port: harness.FreePort(), Defaults: "1.5", Accepts: []*accessmodel.Accept{public, &protected}}
+	c := &accessmodel.Config{Port: harness.FreePort(), Accepts: []*accessmodel.Accept{public, &protected}}
 	s := &protectedSite{t: t, lab: accessmodel.NewLab(t, c.Port), config: c, port: ":" + harness.Itoa(c.Port)}
 	s.lab.Backend = address
 	return s

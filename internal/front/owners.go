@@ -77,10 +77,13 @@ func maxBodyOf(own *Route, owners []*Route) int64 {
 
 var errTwoUsers = http1.NewStatusError(http.StatusBadRequest, errors.New("the path may belong to several accepts, which know the client as different users"))
 
-// prepareHeaders adds identity headers to an admitted request: those from authentication servers, and those of the
-// other routes that its URL could match. For HTTP handlers, [exchange.startHandler] adds the other routes' headers
-// instead. It reports false if the routes disagree about the user.
+// prepareHeaders removes forged forwarding headers from an admitted request, and adds identity headers: those from
+// authentication servers, and those of the other routes that its URL could match. For HTTP handlers,
+// [exchange.startHandler] adds the other routes' headers instead. It reports false if the routes disagree about the user.
 func (x *exchange) prepareHeaders(req *request) (ok bool) {
+	if (req.route.IsHTTPProxy || req.route.Forwards) && req.route.Request.Filters(req.grants) {
+		req.dropUntrustedForwarding()
+	}
 	isEnveloped := req.via == httpxe.Enveloped && req.route.Forwards && req.purpose == forSession
 	if x.admission.subrequests == nil && len(req.grants) == 0 && !isEnveloped {
 		return true

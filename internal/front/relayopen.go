@@ -52,7 +52,7 @@ func (y *relay) start(c relayedConn, req *request, a *Decision) outcome {
 		d.own()
 		y.source = &d
 	}
-	w.Out = append(appendRelayed(w.Out[:0], r, a), a.Lines...)
+	w.Out = append(appendRelayed(w.Out[:0], req, a), a.Lines...)
 	w.Out = append(append(append(w.Out, RelayedClient+": "...), a.Client...), "\r\n"...)
 	host, secure := req.target.RawPublicHost(route)
 	if y.isResume { // Send the normalized host, which a login server needs. No backend sees a resume request.
@@ -97,7 +97,8 @@ const memberResponseTimeout = 3 * waitInterval
 
 // appendRelayed appends the request line and headers for the member, without the final blank line. It drops the
 // client's own forwarding headers, because the member trusts the relay to set them.
-func appendRelayed(dst []byte, r *http1.Request, a *Decision) []byte {
+func appendRelayed(dst []byte, req *request, a *Decision) []byte {
+	r := req.Head
 	dst = append(append(dst, cmp.Or(a.Method, "GET")...), ' ')
 	dst = append(dst, a.Path...)
 	if len(r.RawQuery) > 0 {
@@ -107,7 +108,8 @@ func appendRelayed(dst []byte, r *http1.Request, a *Decision) []byte {
 	dst = append(strconv.AppendInt(dst, int64(r.Minor), 10), "\r\nHost: "...)
 	dst = append(append(dst, a.Authority...), "\r\n"...)
 	for _, f := range r.Headers() {
-		if http1.IsOneOf(f.Name, "Host", RelayedClient, relayedResumeHeader, "Content-Length", "Transfer-Encoding", "Expect") || headers.InRelay.Replaces(f.Name) {
+		if http1.IsOneOf(f.Name, "Host", RelayedClient, relayedResumeHeader, "Content-Length", "Transfer-Encoding", "Expect") ||
+			headers.InRelay.Replaces(f.Name) || req.isUntrustedClaim(f.Name) {
 			continue
 		}
 		dst = append(append(dst, f.Name...), ": "...)

@@ -75,7 +75,7 @@ func (g builder) newRoute(s *service, a *conf.Accept) (_ *front.Route, err error
 		NoCookieAPI:   !o.CookieAPI,
 		NoServer:      !o.ServerHeader,
 	}
-	r.Request, r.NoConventions = requestRules(c), o.NoConventions
+	r.Request, r.BehindGateway, r.NoConventions = requestRules(c), o.BehindGateway, o.NoConventions
 	r.Options.Reserves = reservedHeaders(c, &r.Request)
 	if c.FixedResponse != nil && c.FixedResponse.Status >= http.StatusBadRequest {
 		r.RefusalStatus = c.FixedResponse.Status

@@ -37,8 +37,8 @@ func makeHTTPProxy(g *Gateway, s *service) error {
 		Upstream: upstreamOptions(s, g), Loops: g.loops(), Workers: func() []*session.Worker { return g.traffic.Sessions },
 		PublicHost: c.ConnectOptions.PublicHost, NoVia: !c.ConnectOptions.Via,
 		Forwarded: p.UseForwarded, Hosts: accept.HostsOf(c), BehindProxies: len(c.AcceptOptions.TrustedProxies) > 0,
-		DescribesWebSockets: p.DescribesResumableClients(), OmitsForwarded: p.OmitsForwarded,
-		KeepLocation: !p.RewriteLocation, LocationMappings: mappings(p.Locations), LocationPaths: p.LocationPaths,
+		OmitsForwarded: p.OmitsForwarded,
+		KeepLocation:   !p.RewriteLocation, LocationMappings: mappings(p.Locations), LocationPaths: p.LocationPaths,
 		RewriteCookieDomain: p.RewriteCookieDomain, CookieDomainMappings: mappings(p.CookieDomains),
 		RewriteCookiePath: p.RewriteCookiePath, CookiePathMappings: mappings(p.CookiePaths),
 		Request: requestEdit(&p.Headers), Response: responseEdit(g.cfg, c), TokenMarker: tokenMarker(c),
@@ -169,6 +169,7 @@ func httpProxyTarget(g *Gateway, c *conf.Service, u conf.URI) (t httpproxy.Targe
 	if u.Socket != "" { // Requests use the URL's host and path, but the pool identifies the backend by the URL's text.
 		t.Connect.Opaque = strings.TrimPrefix(u.String(), u.Scheme+":")
 	}
+	t.OwnHost = !c.SendsPublicHost(u)
 	path, err := g.dial.Path(c, u)
 	t.Addrs, t.Path, t.Probe, t.Reversed = g.dial.Addrs(c, u), path, makeProbe(g, c, u, path), c.Carrier(u).Reversed
 	return t, err

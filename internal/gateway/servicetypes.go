@@ -114,7 +114,7 @@ func limitReporter(r *outcomes.Recorder) func(isMaximum bool) {
 
 // requestEdit returns the header changes that a service applies to requests to its backends, or nil if there are none.
 func requestEdit(o *conf.HeaderOptions) *headers.Edit {
-	return withChanges(&headers.Edit{User: o.User, Roles: o.Roles, ClientIP: o.ClientIP, Prefix: o.Prefix, KeepPrivate: o.KeepPrivate}, o.Request)
+	return withChanges(&headers.Edit{User: o.User, Roles: o.Roles, ClientIP: o.ClientIP, Prefix: o.Prefix}, o.Request)
 }
 
 // requestRules returns the rules by which the service c handles the request headers that its backend may trust.
@@ -143,7 +143,7 @@ func requestRules(c *conf.Service) (r headers.Rules) {
 // of c may not set.
 func reservedHeaders(c *conf.Service, r *headers.Rules) func(name []byte) bool {
 	return func(name []byte) bool {
-		return r.Edit.Drops(name) || r.FiltersForwarding && headers.ResemblesForwarding(name) ||
+		return r.Edit.Drops(name) || r.FiltersForwarding && headers.DescribesClient(name) ||
 			slices.ContainsFunc(c.ForwardAuth.Headers, func(listed string) bool { return headers.Alike(name, listed) })
 	}
 }
@@ -205,7 +205,7 @@ func makeProxy(g *Gateway, s *service) error {
 		o.Upstream.MaxBackoff, o.Upstream.OnAvailability = most, func(up bool) { g.backendsChanged(s.serviceState, up) }
 	}
 	redirects := c.ConnectOptions.MaximumRedirects
-	if c.ConnectOptions.ClientRequest {
+	if c.ConnectOptions.ClientRequest && !c.ConnectOptions.NoOrigin {
 		redirects = 0 // Redirects are passed on to the client.
 	}
 	for _, u := range c.Connects {
@@ -230,6 +230,9 @@ func makeProxy(g *Gateway, s *service) error {
 	}
 	o.Forwarding = proxy.Forwarding{Client: c.ConnectOptions.ClientRequest, PublicHost: c.ConnectOptions.PublicHost, Hidden: hiddenCookies(c)}
 	o.Forwarding.RequestIDHeader, o.Forwarding.NoConventions = g.cfg.Gateway.RequestIDHeader, c.AcceptOptions.NoConventions
+	if c.ConnectOptions.NoOrigin {
+		o.Forwarding.IsUnchecked, o.Forwarding.NoOrigin, o.Forwarding.KeepsForwarded = accept.UncheckedPages(c), true, c.AcceptOptions.BehindGateway
+	}
 	s.pass = true
 	if c.Type == "amqp.proxy" && c.AcceptOptions.Protocols == nil {
 		s.protocols = []string{amqpProtocol, ""}

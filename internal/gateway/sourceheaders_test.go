@@ -43,7 +43,7 @@ func TestRedirectsOfBackendsThatReadOrIgnoreThePrefixHeader(t *testing.T) {
 	t.Parallel()
 	at := freeport.At(t, "127.0.0.1")
 	back, _ := recorder(t, func(h http.Header, r *http.Request) { h.Set("Location", r.URL.Query().Get("to")) })
-	start(t, httpProxy("app", "http://"+at+"/app/", back+"/", "<properties>"+sourceHeaders+"<kz:forwarded.keep>private</kz:forwarded.keep></properties>"+
+	start(t, httpProxy("app", "http://"+at+"/app/", back+"/", "<properties>"+sourceHeaders+"</properties>"+
 		"<connect-options><kz:connect.host>public</kz:connect.host></connect-options>"))
 	public := "http://" + at
 	for to, want := range map[string]string{
@@ -53,9 +53,5 @@ func TestRedirectsOfBackendsThatReadOrIgnoreThePrefixHeader(t *testing.T) {
 		if got := get(t, at, "/app/?to="+to, at).Header.Get("Location"); got != want {
 			t.Errorf("%s becomes %s, want %s", to, got, want)
 		}
-	}
-	to := public + "/outer/app/login"
-	if got := get(t, at, "/app/?to="+to, at, "X-Forwarded-Prefix: /outer/app").Header.Get("Location"); got != to {
-		t.Errorf("behind a proxy with a prefix of its own, %s becomes %s", to, got)
 	}
 }

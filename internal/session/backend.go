@@ -28,6 +28,7 @@ type Dialed interface {
 // Dialing holds the options for opening WebSockets to one backend. All loops share it, so the options must not change.
 type Dialing struct {
 	Host       string // Host is the value of the Host header.
+	OwnHost    bool   // OwnHost sends Host even if the service forwards its clients' hosts to other backends.
 	Target     string // Target is the path and query of the handshake request.
 	Inactivity time.Duration
 	Emulated   bool // Emulated selects a WebSocket that is emulated over HTTP requests.
@@ -38,6 +39,8 @@ type Dialing struct {
 	// the callback then on the loop of w, with the next server to dial, or with a nil d if the location is unusable. If
 	// Redirected is nil, no redirect is followed.
 	Redirected func(w *Worker, from netip.AddrPort, location string, then func(to DialInfo, d *Dialing))
+	// Withholds reports whether a header of a redirected handshake must not reach this server. It is nil if all may.
+	Withholds func(http1.Field) bool
 	// Offers remembers the backend's answers to offers of compression. If it is nil, every handshake may make one.
 	Offers *CompressionOffers
 	// DefaultRequest caches the request of a handshake that has nothing of its client's. It is nil until the first one.

@@ -36,6 +36,10 @@ type Request struct {
 	// an origin is not forwarded to backends.
 	IsOriginClaimed bool
 
+	// ClaimsProxy is set if an untrusted sender's forwarding headers have been removed from Fields, and ClaimsPrefix if
+	// X-Forwarded-Prefix was among them.
+	ClaimsProxy, ClaimsPrefix bool
+
 	// These fields describe the authenticated user. They are empty if the route requires no login.
 	Principal string
 	Roles     []string

@@ -81,9 +81,9 @@ func (t *Target[R]) locateReserved() bool {
 	i := bytes.Index(t.Path, []byte("/;"))
 	service, name := t.Path[:i+1], t.Path[min(i+2, len(t.Path)):]
 	switch {
-	case string(t.Path) == policyPath && len(t.routes.Policy(t.Authority).Body) > 0 && t.hasConventions(t.Path):
+	case string(t.Path) == policyPath && len(t.routes.Policy(t.Authority).Body) > 0:
 		t.Endpoint = EndpointPolicy
-	case len(t.Path) == 1 && asksForBridge(t.head.RawQuery) && t.hasConventions(t.Path):
+	case len(t.Path) == 1 && asksForBridge(t.head.RawQuery) && (t.routes.Bridge != none || t.hasConventions(t.Path)):
 		if t.routes.Bridge != none {
 			t.Endpoint, t.Route, t.criteria = EndpointHandler, t.routes.Bridge, t.routes.Bridge.MatchCriteria()
 		}

@@ -43,7 +43,7 @@ func checkGRPC(ctx context.Context, conn net.Conn, c *conf.Service, u conf.URI) 
 	if err != nil {
 		return err
 	}
-	if host, _ := publicOrigin(c); c.ConnectOptions.PublicHost && host != "" {
+	if host, _ := publicOrigin(c); c.SendsPublicHost(u) && host != "" {
 		request.Host = host
 	}
 	request.Header = http.Header{"Content-Type": {"application/grpc"}, "Te": {"trailers"}, "User-Agent": {http1.Agent}}

@@ -113,7 +113,7 @@ func (d *Dialer) dialing(u conf.URI, c *conf.Service, redirects int) *session.Di
 	if u.Query != "" {
 		target += "?" + u.Query
 	}
-	how := &session.Dialing{Host: u.Authority(), Target: target, Inactivity: c.ConnectOptions.InactivityTimeout, Emulated: u.Emulated}
+	how := &session.Dialing{Host: u.Authority(), OwnHost: !c.SendsPublicHost(u), Target: target, Inactivity: c.ConnectOptions.InactivityTimeout, Emulated: u.Emulated}
 	if redirects > 0 && !c.ConnectOptions.ProxyProtocol { // The redirect's target would not get the PROXY protocol header.
 		how.Redirected = func(w *session.Worker, responder netip.AddrPort, location string, then func(session.DialInfo, *session.Dialing)) {
 			d.Tasks.Go(func() {

@@ -137,7 +137,7 @@ func targetOf(u conf.URI) string {
 func probeRequest(c *conf.Service, u conf.URI, target string) string {
 	host, forwarded := u.Authority(), ""
 	publicHost, secure := publicOrigin(c)
-	if c.ConnectOptions.PublicHost {
+	if c.SendsPublicHost(u) {
 		host = cmp.Or(publicHost, host)
 	}
 	if c.ConnectOptions.ClientRequest || c.HTTPProxy != nil && c.HTTPProxy.InjectsForwarded() {

@@ -9,6 +9,8 @@ import (
 	"strings"
 
 	"github.com/kzfast/kzfast/conf"
+	"github.com/kzfast/kzfast/internal/httpproto/headers"
+	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/upstream/dialer"
 	"github.com/kzfast/kzfast/internal/util/failover"
@@ -84,9 +86,20 @@ func (d *Dialer) redirected(from conf.URI, responder netip.AddrPort, location st
 	}
 	path, err := d.path(c, u, !away)
 	if addrs := d.resolve(c, u); err == nil && len(addrs) > 0 {
-		return session.DialInfo{Addr: responderFirst(addrs, responder)[0], Path: path}, d.dialing(u, c, redirects)
+		how := d.dialing(u, c, redirects)
+		if leaves := u.Host != from.Host || from.Secure() && !u.Secure(); how != nil && leaves && c.ConnectOptions.ClientRequest {
+			how.Withholds = mayBeCredential
+		}
+		return session.DialInfo{Addr: responderFirst(addrs, responder)[0], Path: path}, how
 	}
 	return to, nil
+}
+
+// mayBeCredential reports whether a header of a forwarded handshake may carry a secret or an identity. An application
+// can use any name for those, so only the gateway's own protocol and its description of the client are known not to.
+func mayBeCredential(f http1.Field) bool {
+	return !http1.HasPrefix(f.Name, "Kz-") &&
+		!http1.IsOneOf(f.Name, "User-Agent", headers.ForwardedFor, headers.ForwardedHost, headers.ForwardedProto, headers.RealIP)
 }
 
 // socketsAt returns the Unix sockets of the backends of c that have the scheme, the host and the port of u. A relative

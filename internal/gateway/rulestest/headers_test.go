@@ -78,15 +78,25 @@ func replacesSourceHeaders(c *cell) {
 	}
 }
 
-func keepsSourceHeadersOfPrivatePeers(c *cell) {
-	c.service.properties += sourceHeaders + element("kz:forwarded.keep", "private")
-	c.trustsProxy = true
+// forgedFor is the address that a client claims to have.
+const forgedFor = "203.0.113.9"
+
+func dropsForgedForwarding(c *cell) {
+	if c.service.kind == "http.proxy" {
+		c.service.properties += element("use-forwarded", "inject")
+	}
 	c.start()
-	const kept = "X-Forwarded-Prefix[/forged] X-Real-Ip[/forged]"
-	c.connect(c.subject, forgeSource).wantServed().close()
-	c.connect(c.subject).wantServed().close()
-	c.connect(c.bystander, forgeSource).wantServed()
-	c.wantSources(kept, c.sourceOf(c.subject.address), c.sourceOf(c.bystander.address))
+	c.connect(c.subject, func(req *http.Request) {
+		for _, name := range []string{"X-Forwarded-For", "x_forwarded_for", "X-Forwarded-Port", "X-Forwarded-Server", "X-Real-Ip", "Forwarded"} {
+			req.Header[name] = []string{forgedFor}
+		}
+	}).wantServed()
+	await(c.t, "the backend gets the request", func() bool { return len(c.backend.sources()) > 0 })
+	c.backend.mu.Lock()
+	defer c.backend.mu.Unlock()
+	if got := fmt.Sprint(c.backend.headers); strings.Contains(got, forgedFor) {
+		c.t.Errorf("the backend got %s", got)
+	}
 }
 
 // sessionIDHeader is repeated by the backend in its response.

@@ -41,10 +41,10 @@ var rules = []rule{
 		always.exempt("the option is for http.proxy and directory"),
 	}},
 	{name: "client-ip-and-prefix", clauses: []clause{noRequestToBackend, always.check(replacesSourceHeaders)}},
-	{name: "forwarded-keep", clauses: []clause{
+	{name: "forwarding-headers", clauses: []clause{
 		noRequestToBackend,
 		condition(path.sendsOwnRequest).exempt("no header of the client reaches the backend"),
-		always.check(keepsSourceHeadersOfPrivatePeers),
+		always.check(dropsForgedForwarding),
 	}},
 	{name: "session-header", clauses: []clause{
 		servesBelow.check(pinsSessionID),

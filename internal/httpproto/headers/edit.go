@@ -21,11 +21,9 @@ type Edit struct {
 	// User and Roles name the fields for a [Login]; "" for none. The sender's fields with these names are always
 	// removed.
 	User, Roles string
-	// ClientIP and Prefix name the fields for a [Source]; "" for none. The sender's fields with these names are
-	// removed, unless KeepPrivate is set and the sender has a private or loopback address. Such a sender is treated as
-	// a proxy, and its values replace the gateway's.
+	// ClientIP and Prefix name the fields for a [Source]; "" for none. The sender's fields with these names are always
+	// removed.
 	ClientIP, Prefix string
-	KeepPrivate      bool
 }
 
 // A Login holds the header values that describe an authenticated user. The zero value means that no user is logged in.
@@ -60,7 +58,7 @@ func (e *Edit) Drops(name []byte) bool {
 			return true
 		}
 	}
-	return Alike(name, e.User) || Alike(name, e.Roles) || e.IsSource(name)
+	return Alike(name, e.User) || Alike(name, e.Roles) || Alike(name, e.ClientIP) || Alike(name, e.Prefix)
 }
 
 // Filter removes the fields that e drops. It modifies fields in place.

@@ -21,7 +21,7 @@ type AuthRequest struct {
 var (
 	nameMethod, nameURI = []byte("X-Forwarded-Method"), []byte("X-Forwarded-Uri")
 	nameProto, nameHost = []byte(ForwardedProto), []byte(ForwardedHost)
-	nameFor, nameRealIP = []byte(ForwardedFor), []byte("X-Real-IP")
+	nameFor, nameRealIP = []byte(ForwardedFor), []byte(RealIP)
 )
 
 // AppendFields appends the fields of the subrequest to dst. The values that it has to compose are appended to text.
@@ -64,7 +64,7 @@ func (r *AuthRequest) claimsIdentity(name []byte) bool {
 // request or its client. Authelia and Authentik read X-Original-URL, and oauth2-proxy reads X-Real-IP.
 func describesRequest(name []byte) bool {
 	const original = "X-Original-"
-	return ResemblesForwarding(name) || Alike(name, nameRealIP) || len(name) >= len(original) && Alike(name[:len(original)], original)
+	return DescribesClient(name) || len(name) >= len(original) && Alike(name[:len(original)], original)
 }
 
 // isForOriginServer reports whether a request header must be withheld from an authentication server, because it

@@ -15,6 +15,8 @@ const (
 	ForwardedHost   = "X-Forwarded-Host"
 	ForwardedProto  = "X-Forwarded-Proto"
 	ForwardedServer = "X-Forwarded-Server"
+	ForwardedPrefix = "X-Forwarded-Prefix"
+	RealIP          = "X-Real-IP"
 
 	forwardedPrefix = "X-Forwarded-"
 )
@@ -29,6 +31,10 @@ func ResemblesForwarding(name []byte) bool {
 	return Alike(name, Forwarded) || len(name) >= len(forwardedPrefix) && Alike(name[:len(forwardedPrefix)], forwardedPrefix)
 }
 
+// DescribesClient reports whether a backend may take the field with that name for a proxy's description of the client:
+// Forwarded, X-Forwarded-* or X-Real-IP, in any spelling.
+func DescribesClient(name []byte) bool { return ResemblesForwarding(name) || Alike(name, RealIP) }
+
 // A Client is what the forwarding fields say about the client of one request. Its slices are borrowed.
 type Client struct {
 	Addr   netip.Addr
@@ -37,7 +43,7 @@ type Client struct {
 	Secure bool       // the client speaks TLS, with this gateway or with a proxy in front
 	// Relayed says that another member has passed the request on, and has written Addr into its X-Forwarded-For.
 	Relayed bool
-	// Received are the fields of the request, with the lists that earlier proxies have begun.
+	// Received are the fields of the request, with the lists that trusted proxies have begun.
 	Received []http1.Field
 }
 

@@ -34,7 +34,7 @@ func (r *Rules) ApplyOwners(owners []Owner, c *Client) (fields []http1.Field) {
 		for _, f := range r.addedBy(o, c) {
 			added = append(Replace(added, string(f.Name), nil), f)
 		}
-		reserved = append(reserved, o.Edit.Reserved(Source{Addr: c.Addr, Received: c.Received})...)
+		reserved = append(reserved, o.Edit.Reserved()...)
 	}
 	fields = c.Received
 	for _, name := range reserved {
@@ -76,7 +76,7 @@ func (r *Rules) namesAnother(user string, o *Owner) bool {
 func (r *Rules) addedBy(o *Owner, c *Client) []http1.Field {
 	fields := slices.Clone(o.Edit.Added(o.Login))
 	if o.SharesBackend {
-		fields = append(fields, o.Edit.SourceFields(Source{Addr: c.Addr, Received: c.Received})...)
+		fields = append(fields, o.Edit.SourceFields(Source{Addr: c.Addr})...)
 	} else if o.Edit != nil {
 		fields = fields[len(o.Edit.Set):]
 	}
@@ -84,6 +84,16 @@ func (r *Rules) addedBy(o *Owner, c *Client) []http1.Field {
 		fields = o.Injected.AppendFields(fields, c)
 	}
 	return r.Edit.Filter(fields)
+}
+
+// Filters reports whether r, or an owner with the same backend, filters the forwarding fields of a request.
+func (r *Rules) Filters(owners []Owner) bool {
+	for i := range owners {
+		if r.leavesForwardingTo(&owners[i]) {
+			return true
+		}
+	}
+	return r.FiltersForwarding
 }
 
 func (r *Rules) leavesForwardingTo(o *Owner) bool {
@@ -95,18 +105,14 @@ func (r *Rules) withholds(name []byte) bool {
 	return ResemblesForwarding(name) && (r.Injected == nil || !IsForwarding(name) || r.Injected.Replaces(name))
 }
 
-// Reserved lists the fields that e drops when the sender is s. For the zero Source, it lists all fields that e can
-// drop.
-func (e *Edit) Reserved(s Source) []string {
+// Reserved lists the fields that e drops.
+func (e *Edit) Reserved() []string {
 	if e == nil {
 		return nil
 	}
-	names := append(slices.Clone(e.Remove), e.User, e.Roles)
+	names := append(slices.Clone(e.Remove), e.User, e.Roles, e.ClientIP, e.Prefix)
 	for _, f := range e.Set {
 		names = append(names, string(f.Name))
-	}
-	if !e.TrustsSender(s) {
-		names = append(names, e.ClientIP, e.Prefix)
 	}
 	return slices.DeleteFunc(names, func(name string) bool { return name == "" })
 }

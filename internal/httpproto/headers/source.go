@@ -2,7 +2,6 @@ package headers
 
 import (
 	"net/netip"
-	"slices"
 	"strings"
 
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
@@ -11,11 +10,10 @@ import (
 // RelayedClient is the field in which a member that relays a request identifies the client to the other member.
 const RelayedClient = "Kz-Relayed-Client"
 
-// A Source is where a request comes from, for the fields [Edit].ClientIP and [Edit].Prefix. Its slice is borrowed.
+// A Source is where a request comes from, for the fields [Edit].ClientIP and [Edit].Prefix.
 type Source struct {
-	Addr     netip.Addr    // the client's address; unspecified for a pipe:// client
-	Prefix   string        // see [StrippedPrefix]
-	Received []http1.Field // the fields of the request
+	Addr   netip.Addr // the client's address; unspecified for a pipe:// client
+	Prefix string     // see [StrippedPrefix]
 }
 
 // StrippedPrefix returns the prefix that a backend must add to its own paths to get the paths that clients use, given
@@ -31,27 +29,6 @@ func StrippedPrefix(accept, connect string) string {
 
 // NeedsSource reports whether e adds fields that depend on a [Source].
 func (e *Edit) NeedsSource() bool { return e != nil && (e.ClientIP != "" || e.Prefix != "") }
-
-// IsSource reports whether name is one of the two configured header names that carry the client's address (e.ClientIP)
-// and the path prefix (e.Prefix).
-func (e *Edit) IsSource(name []byte) bool { return Alike(name, e.ClientIP) || Alike(name, e.Prefix) }
-
-// TrustsSender reports whether the sender of s may set the fields e.ClientIP and e.Prefix itself.
-func (e *Edit) TrustsSender(s Source) bool {
-	if e == nil || !e.KeepPrivate || !isPrivate(s.Addr) {
-		return false
-	}
-	if _, relayed := http1.Find(s.Received, RelayedClient); !relayed {
-		return true
-	}
-	// Without a cluster key, s.Addr is the address of the relaying member, so check the client's address as well.
-	value, _ := http1.Find(s.Received, ForwardedFor)
-	client, _ := netip.ParseAddr(string(value))
-	return isPrivate(client)
-}
-
-// KeepsPrefix reports whether the backend gets the sender's prefix instead of s.Prefix.
-func (e *Edit) KeepsPrefix(s Source) bool { return e.TrustsSender(s) && s.has(e.Prefix) }
 
 // AppendSourceLines appends the fields for s to a request head.
 func (e *Edit) AppendSourceLines(dst []byte, s Source) []byte {
@@ -86,26 +63,10 @@ func (e *Edit) SourceFields(s Source) (fields []http1.Field) {
 func (e *Edit) appendSourceValue(dst []byte, name string, s Source) []byte {
 	switch addr := bare(s.Addr); {
 	case name == "":
-	case e.TrustsSender(s) && s.has(name):
-		list := (&Client{Received: s.Received}).appendReceived(dst, name)
-		return list[:max(len(list)-len(separator), len(dst))]
 	case name == e.Prefix:
 		return append(dst, s.Prefix...)
 	case addr.IsValid() && !addr.IsUnspecified():
 		return addr.AppendTo(dst)
 	}
 	return dst
-}
-
-func (s Source) has(name string) bool {
-	return slices.ContainsFunc(s.Received, func(f http1.Field) bool { return http1.EqualFold(f.Name, name) })
-}
-
-// sharedSpace is the shared address space of RFC 6598, where Tailscale and many Kubernetes clusters have their proxies.
-var sharedSpace = netip.MustParsePrefix("100.64.0.0/10")
-
-// isPrivate reports whether a is a loopback address, or one that the internet does not route.
-func isPrivate(a netip.Addr) bool {
-	a = bare(a)
-	return a.IsLoopback() || a.IsPrivate() || sharedSpace.Contains(a)
 }

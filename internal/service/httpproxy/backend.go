@@ -19,7 +19,9 @@ type Target struct {
 	Path  session.Path
 	// Reversed is set if the backend is reached through a reverse tunnel, which passes on the client's address.
 	Reversed bool
-	Probe    upstream.ProbeFunc
+	// OwnHost exempts the backend from Options.PublicHost.
+	OwnHost bool
+	Probe   upstream.ProbeFunc
 }
 
 // A backend is a configured [Target] with its response rewriter and its entry in the upstream pool.

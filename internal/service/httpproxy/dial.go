@@ -174,13 +174,17 @@ func (c *connection) retarget(b *backend) error {
 		return nil
 	}
 	from, host := c.backend, b.Connect.Host
-	if c.h.o.PublicHost {
+	switch {
+	case !c.h.o.PublicHost || b.OwnHost:
+	case from.OwnHost:
+		host = cmp.Or(string(c.public), string(c.host))
+	default:
 		host = ""
 	}
 	c.backend = b
 	return c.rewriteHead(func(r *http1.Request) []byte {
 		target, _ := from.replacePath(string(r.Target), b.root, b.base)
-		return c.replacePrefixHeader(appendHead(nil, r, target, host, nil), r, from)
+		return c.replacePrefixHeader(appendHead(nil, r, target, host, nil), r)
 	})
 }
 

@@ -56,9 +56,6 @@ type Options struct {
 	// OmitsForwarded makes the mode Inject write only the X-Forwarded-* headers, and remove a received Forwarded
 	// header.
 	OmitsForwarded bool
-	// DescribesWebSockets makes [Handler.RequestFields] add X-Forwarded-For, -Host and -Proto even if Forwarded is
-	// Ignore.
-	DescribesWebSockets bool
 	// Hosts lists the hosts that forwarding headers may name to a backend. The check applies if Forwarded is Inject, if
 	// BehindProxies says that the service has trusted proxies, and to requests that another member relays.
 	Hosts         headers.Hosts

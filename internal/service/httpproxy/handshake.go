@@ -2,7 +2,6 @@ package httpproxy
 
 import (
 	"bytes"
-	"slices"
 
 	"github.com/kzfast/kzfast/internal/httpproto/headers"
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
@@ -30,29 +29,8 @@ func (h *Handler) RequestFields(r *session.Request) (fields []http1.Field) {
 			Addr: r.Client.RemoteAddr().Addr(), Local: r.Client.LocalAddr().Addr(), Host: r.Host, Secure: r.Secure, Relayed: relayed, Received: received,
 		})
 	}
-	if h.o.DescribesWebSockets {
-		fields = describeClient(fields, r)
-	}
 	if !h.o.NoVia {
 		fields = append(fields, http1.Field{Name: []byte("Via"), Value: []byte("1.1 " + h.via)})
-	}
-	return fields
-}
-
-// describeClient appends the client's address to X-Forwarded-For, and adds X-Forwarded-Host and -Proto. It keeps a host
-// and scheme that a proxy in front may have set, so that the backend sees the same values as for plain requests.
-func describeClient(fields []http1.Field, r *session.Request) []http1.Field {
-	addr := r.Client.RemoteAddr().Addr()
-	privatePeers := headers.Edit{KeepPrivate: true}
-	mayBeProxied := isFromTrustedProxy(r.Client) || privatePeers.TrustsSender(headers.Source{Addr: addr, Received: r.Fields})
-	fields = slices.DeleteFunc(fields, func(f http1.Field) bool {
-		isLookalike := headers.ResemblesForwarding(f.Name) && !headers.IsForwarding(f.Name)
-		return isLookalike || http1.EqualFold(f.Name, headers.ForwardedFor) || !mayBeProxied && headers.InHandshake.Replaces(f.Name)
-	})
-	for _, own := range headers.InHandshake.AppendFields(nil, &headers.Client{Addr: addr, Host: r.Host, Secure: r.Secure, Received: r.Fields}) {
-		if _, isKept := http1.Find(fields, string(own.Name)); !isKept {
-			fields = append(fields, own)
-		}
 	}
 	return fields
 }

@@ -16,21 +16,15 @@ func (h *Handler) appendAdded(dst []byte, login headers.Login) []byte {
 }
 
 // appendSource appends the header lines that carry the client's IP address and the stripped path prefix.
-func (c *connection) appendSource(dst []byte, received []http1.Field) []byte {
-	edit := c.h.o.Request
-	source := headers.Source{Addr: c.requester.RemoteAddr().Addr(), Prefix: c.backend.strippedPrefix(&c.handler.accept), Received: received}
-	if edit.KeepsPrefix(source) {
-		c.public = c.public[:0] // Redirects to the public host use the paths of the proxy in front, so do not map them.
-	}
-	return edit.AppendSourceLines(dst, source)
+func (c *connection) appendSource(dst []byte) []byte {
+	return c.h.o.Request.AppendSourceLines(dst, headers.Source{Addr: c.requester.RemoteAddr().Addr(), Prefix: c.backend.strippedPrefix(&c.handler.accept)})
 }
 
-// replacePrefixHeader corrects the prefix header in head after the request r was retargeted away from the backend from.
-// A received prefix that kz:forwarded.keep lets through is left alone.
-func (c *connection) replacePrefixHeader(head []byte, r *http1.Request, from *backend) []byte {
+// replacePrefixHeader corrects the prefix header in head after the request r was retargeted to another backend.
+func (c *connection) replacePrefixHeader(head []byte, r *http1.Request) []byte {
 	name, prefix := c.backend.prefixHeader, c.backend.strippedPrefix(&c.handler.accept)
 	written, _ := r.Header(name)
-	if name == "" || string(written) == prefix || string(written) != from.strippedPrefix(&c.handler.accept) {
+	if name == "" || string(written) == prefix {
 		return head
 	}
 	head = bytes.Replace(head, appendField([]byte("\r\n"), name, written), []byte("\r\n"), 1)

@@ -35,19 +35,19 @@ func (s *acceptHandler) hintsOf(req *session.Request, r *http1.Request) (hints L
 		hints.Twin = twinDigest(req.Subpath, r.RawQuery)
 	}
 	if s.accept.isMapped {
-		hints.Proxied, hints.Prefixed = s.cameThroughProxy(req.Client, r), r.Count("X-Forwarded-Prefix") > 0
+		hints.Proxied, hints.Prefixed = s.cameThroughProxy(req, r), req.ClaimsPrefix || r.Count(headers.ForwardedPrefix) > 0
 	}
 	return hints
 }
 
 // cameThroughProxy reports whether r shows signs of an HTTP proxy. That proxy need not be trusted: a client that forges
 // them changes only its own redirect.
-func (s *acceptHandler) cameThroughProxy(client session.Transport, r *http1.Request) bool {
+func (s *acceptHandler) cameThroughProxy(req *session.Request, r *http1.Request) bool {
 	relayed := s.relayed(r)
 	switch {
 	case relayed && s.h.o.BehindProxies: // The relaying member has replaced the proxy's headers.
 		return true
-	case !relayed && isFromTrustedProxy(client):
+	case !relayed && (req.ClaimsProxy || isFromTrustedProxy(req.Client)):
 		return true
 	case r.Minor == 0: // A bare proxy_pass in nginx adds no header, but uses HTTP/1.0.
 		return true

@@ -69,7 +69,7 @@ func (s *acceptHandler) appendRequest(dst []byte, c *connection, r *http1.Reques
 	a.hasToken = hasToken
 	upgrade, key, keys := a.upgrade, []byte(nil), 0
 	fields := s.receivedFields(req)
-	var chains []http1.Field // chains is set if earlier proxies have added forwarding headers, which are then extended.
+	var chains []http1.Field // chains is set if trusted proxies have added forwarding headers, which are then extended.
 	for rest := fields; len(rest) > 0; rest = rest[1:] {
 		if len(listed) == 0 {
 			if dst, rest = h.appendOrdinary(dst, rest); len(rest) == 0 {
@@ -89,7 +89,7 @@ func (s *acceptHandler) appendRequest(dst []byte, c *connection, r *http1.Reques
 		case len("Host"):
 			if http1.EqualFold(name, "Host") {
 				named = true
-				if value = public; !h.o.PublicHost {
+				if value = public; !h.o.PublicHost || b.OwnHost {
 					value = b.authority
 				}
 			}
@@ -128,7 +128,7 @@ func (s *acceptHandler) appendRequest(dst []byte, c *connection, r *http1.Reques
 	}
 	switch {
 	case named:
-	case h.o.PublicHost && len(r.Authority) > 0: // The host comes from an absolute-form target, which has been validated.
+	case h.o.PublicHost && !b.OwnHost && len(r.Authority) > 0: // The host comes from an absolute-form target, which has been validated.
 		dst = appendField(dst, "Host", public)
 	default:
 		dst = appendField(dst, "Host", b.Connect.Host)
@@ -147,7 +147,7 @@ func (s *acceptHandler) appendRequest(dst []byte, c *connection, r *http1.Reques
 	}
 	dst = h.appendAdded(dst, a.login)
 	if h.o.Request.NeedsSource() {
-		dst = c.appendSource(dst, r.Headers())
+		dst = c.appendSource(dst)
 	}
 	if !h.o.NoVia {
 		dst = append(append(append(dst, "Via: 1.1 "...), h.via...), "\r\n"...)
@@ -163,7 +163,7 @@ func (s *acceptHandler) appendRequest(dst []byte, c *connection, r *http1.Reques
 func specialNames(o *Options) (f headers.NameFilter) {
 	f.Add("TE", "Host", "Cookie", "Sec-WebSocket-Key", headers.Protocol, o.Relayed, o.Upstream.Sticky.SessionHeader)
 	f.Add(headers.RequestHop.Names()...)
-	f.Add(o.Request.Reserved(headers.Source{})...)
+	f.Add(o.Request.Reserved()...)
 	f.AddForwarding()
 	return f
 }

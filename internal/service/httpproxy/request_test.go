@@ -12,7 +12,7 @@ import (
 func TestNoDroppedFieldIsOrdinary(t *testing.T) {
 	o := Options{Forwarded: mode.Exclude, Relayed: headers.RelayedClient, Request: &headers.Edit{
 		Set: []http1.Field{{Name: []byte("A-Set")}}, Remove: []string{"B-Removed"},
-		User: "C-User", Roles: "D-Roles", ClientIP: "E-IP", Prefix: "G-Prefix", KeepPrivate: true,
+		User: "C-User", Roles: "D-Roles", ClientIP: "E-IP", Prefix: "G-Prefix",
 	}}
 	s := &acceptHandler{h: &Handler{o: o, special: specialNames(&o)}}
 	const dropped = "a_set b.removed c-user D_ROLES e-ip g-prefix kz_relayed_client forwarded x_forwarded_for X-Forwarded-Client-Certificate-Chain " +

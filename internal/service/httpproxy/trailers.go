@@ -9,6 +9,7 @@ import (
 	"github.com/kzfast/kzfast/internal/httpproto/headers"
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/session/mode"
 )
 
 // A backend may merge trailers into the request's header, so a field that is dropped from the header is dropped from
@@ -75,6 +76,7 @@ func (t *trailers) takeChunks(p []byte) (n int) {
 func (t *trailers) isForwarded(name []byte) bool {
 	isReserved := slices.ContainsFunc(t.s.h.o.Reserved, func(reserved string) bool { return headers.Alike(name, reserved) })
 	isReserved = isReserved || slices.ContainsFunc(t.owners, func(o *session.Route) bool { return o.Options.Reserves != nil && o.Options.Reserves(name) })
+	isReserved = isReserved || t.s.h.o.Forwarded != mode.Ignore && headers.DescribesClient(name)
 	return !isReserved && t.s.isForwarded(name, nil) && !headers.MayNameHost(name) && !http1.IsOneOf(name, "Host", "Content-Length", "Transfer-Encoding")
 }
 

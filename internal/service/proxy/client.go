@@ -18,6 +18,12 @@ import (
 type Forwarding struct {
 	Client     bool // Client forwards the path, query and headers of the client's request.
 	PublicHost bool // PublicHost also forwards the client's Host header, instead of naming the backend.
+	// NoOrigin withholds the Origin header, which the next gateway would not know. A request for which IsUnchecked
+	// reports true then loses its credentials too, because the backend cannot tell that its page is a foreign one.
+	NoOrigin    bool
+	IsUnchecked func(r *session.Request) bool
+	// KeepsForwarded passes on an outer gateway's description of the client.
+	KeepsForwarded bool
 	// NoConventions treats the special query parameters and the X-Origin header of KAAZING's client libraries as
 	// ordinary data: the gateway ignores them, and forwards them to the backend.
 	NoConventions bool
@@ -70,11 +76,6 @@ func (s *Service) clientRequestOf(client netip.AddrPort, r *session.Request) (q 
 		login := headers.LoginOf(r.Principal, r.Roles)
 		q.login = &login
 	}
-	if edit.NeedsSource() && !edit.TrustsSender(headers.Source{Addr: q.addr, Received: r.Fields}) {
-		// Remove an untrusted sender's client IP and prefix headers now. Trust cannot be judged later, because q.fields
-		// no longer shows whether the request was relayed.
-		q.fields = slices.DeleteFunc(q.fields, func(f http1.Field) bool { return edit.IsSource(f.Name) })
-	}
 	return q
 }
 
@@ -113,9 +114,32 @@ func (f *Forwarding) fieldsOf(r *session.Request) (fields []http1.Field) {
 	if !hasOrigin && len(r.Origin) > 0 && !r.IsOriginClaimed { // The client has named its origin by other means than the Origin header.
 		add("Origin", bytes.Clone(r.Origin))
 	}
-	return headers.InHandshake.AppendFields(fields, &headers.Client{
-		Addr: r.Client.RemoteAddr().Addr(), Host: r.Host, Secure: r.Secure, Received: r.Fields,
-	})
+	if f.NoOrigin {
+		isUnchecked := f.IsUnchecked(r)
+		fields = slices.DeleteFunc(fields, func(field http1.Field) bool {
+			return http1.EqualFold(field.Name, "Origin") || isUnchecked && headers.IsCredential(string(field.Name))
+		})
+	}
+	return headers.InHandshake.AppendFields(fields, f.describe(r))
+}
+
+// describe returns what the forwarding headers say about the client of r.
+func (f *Forwarding) describe(r *session.Request) *headers.Client {
+	c := &headers.Client{Addr: r.Client.RemoteAddr().Addr(), Host: r.Host, Secure: r.Secure, Received: r.Fields}
+	if !f.KeepsForwarded {
+		return c
+	}
+	if host, _ := http1.Find(r.Fields, headers.ForwardedHost); http1.IsAuthority(host) {
+		c.Host = host
+	}
+	if proto, ok := http1.Find(r.Fields, headers.ForwardedProto); ok {
+		c.Secure = http1.IsOneOf(proto, "https", "wss")
+	}
+	if chain, ok := http1.Find(r.Fields, headers.ForwardedFor); ok && c.Addr.WithZone("").IsUnspecified() { // A pipe has no addresses.
+		_, last := headers.CutLastElement(chain)
+		c.Addr, _ = netip.ParseAddr(string(last))
+	}
+	return c
 }
 
 // isGatewayField reports whether a request header is withheld from the backend because it belongs to the handshake, to
@@ -161,7 +185,10 @@ var ownFields = []http1.Field{{Name: []byte("User-Agent"), Value: []byte(http1.A
 func (q *clientRequest) applyTo(h *wsproto.Handshake, d *session.Dialing, edit *headers.Edit) {
 	h.Headers = ownFields
 	if q != nil && q.fields != nil {
-		h.Host, h.Target, h.Headers = cmp.Or(q.host, d.Host), q.target(d.Target), q.fields
+		h.Host, h.Target, h.Headers = d.Host, q.target(d.Target), q.fields
+		if q.host != "" && !d.OwnHost {
+			h.Host = q.host
+		}
 	}
 	if q != nil && q.id != nil { // Replace any request ID that an emulated client has sent in its enveloped request.
 		others := slices.DeleteFunc(slices.Clone(h.Headers), func(f http1.Field) bool { return headers.Alike(f.Name, q.id.Name) })
@@ -177,7 +204,7 @@ func (q *clientRequest) applyTo(h *wsproto.Handshake, d *session.Dialing, edit *
 	var source []http1.Field
 	if q != nil {
 		path, _, _ := strings.Cut(d.Target, "?")
-		source = edit.SourceFields(headers.Source{Addr: q.addr, Prefix: headers.StrippedPrefix(q.accept, path), Received: q.fields})
+		source = edit.SourceFields(headers.Source{Addr: q.addr, Prefix: headers.StrippedPrefix(q.accept, path)})
 	}
 	h.Headers = append(edit.Apply(slices.Clone(h.Headers), login), source...)
 }

@@ -334,6 +334,9 @@ func (h handshake) redirected(r *http1.Response) bool {
 			s.t.Abort()
 		default:
 			d.handshake.Target = ""
+			if next.Withholds != nil {
+				d.handshake.Headers = slices.DeleteFunc(slices.Clone(d.handshake.Headers), next.Withholds)
+			}
 			s.redial(to, next)
 		}
 	})

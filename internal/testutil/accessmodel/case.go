@@ -11,6 +11,7 @@ import (
 type Options struct {
 	Port       int    // of all accepts
 	Seed       uint64 // selects the series of [Cases]
+	Portable   bool   // only files that mean the same to the latest release
 	Authorized bool   // only clients whose login and network pass every rule
 }
 

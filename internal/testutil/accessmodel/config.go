@@ -12,7 +12,8 @@ import (
 type Config struct {
 	Port           int
 	Accepts        []*Accept
-	Defaults       string // kz:defaults; "" for none
+	IsKaazingFile  bool
+	IsPortable     bool // see [Options]
 	HostFallback   bool
 	BehindProxy    bool // the test is a trusted proxy, so clients can have any address
 	ConventionsOff bool // in service-defaults
@@ -24,7 +25,7 @@ type Accept struct {
 	Kind           Kind
 	Host, Path     string // the backend gets the same path
 	Balancer       string // the host of a balancer with the same path; "" for none
-	ConventionsOff bool   // here or in service-defaults
+	ConventionsOff bool   // here, in service-defaults or by default
 
 	HasSecondAddress    bool   // of the backend
 	UseForwarded        string // "" for the default
@@ -82,7 +83,7 @@ func (a *Accept) hosts() []string {
 }
 
 func newConfig(o Options, r *cost.Recipe) *Config {
-	c := &Config{Port: o.Port, Defaults: r.Pick("1.5", ""), HostFallback: r.Bool(), BehindProxy: r.Bool()}
+	c := &Config{Port: o.Port, IsKaazingFile: r.Intn(2) == 1, IsPortable: o.Portable, HostFallback: r.Bool(), BehindProxy: r.Bool()}
 	c.ConventionsOff = oneIn(r, 6)
 	mainHost := r.Pick(acceptHosts...)
 	for i := range 2 + r.Intn(5) {
@@ -96,7 +97,15 @@ func newConfig(o Options, r *cost.Recipe) *Config {
 		c.Accepts = append(c.Accepts, a)
 	}
 	c.chooseForwarding(r)
+	for _, a := range c.Accepts {
+		a.ConventionsOff = a.ConventionsOff || c.lacksConventions(a) && r.Bool()
+	}
 	return c
+}
+
+// lacksConventions reports whether the conventions are off at a unless its own options say otherwise.
+func (c *Config) lacksConventions(a *Accept) bool {
+	return c.ConventionsOff || !c.IsKaazingFile && a.IsHTTPProxy()
 }
 
 // place chooses the kind, host and path of a. There are as many stems as a configuration can have accepts, so one is free.
@@ -158,7 +167,7 @@ func (c *Config) networkRule(o Options, r *cost.Recipe) string {
 
 // String has a line for the gateway, and one for each accept.
 func (c *Config) String() string {
-	text := fmt.Sprintf("defaults %q, host fallback %t, behind a proxy %t", c.Defaults, c.HostFallback, c.BehindProxy)
+	text := fmt.Sprintf("KAAZING file %t, host fallback %t, behind a proxy %t", c.IsKaazingFile, c.HostFallback, c.BehindProxy)
 	for _, a := range c.Accepts {
 		text += fmt.Sprintf("\n%s %s:%d%s, %s", a.Name, a.Host, c.Port, a.Path, a.Kind)
 		for _, option := range []Field{

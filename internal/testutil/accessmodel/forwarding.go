@@ -47,7 +47,7 @@ func (a *Accept) isStrangerTo(b *Accept, isMentioned bool) bool {
 
 // passesForwardedHost reports whether the backend of a may get the X-Forwarded-Host of a client.
 func (c *Config) passesForwardedHost(a *Accept) bool {
-	return c.BehindProxy || a.IsHTTPProxy() && (a.UseForwarded == "ignore" || a.UseForwarded == "" && c.Defaults == "")
+	return c.BehindProxy || a.IsHTTPProxy() && (a.UseForwarded == "ignore" || a.UseForwarded == "" && c.IsKaazingFile)
 }
 
 // liesOnlyBeside reports whether the path is that of the forwarder with a parameter, and belongs to accept only because that is

@@ -26,8 +26,8 @@ func (l *Lab) configXML(c *Config) string {
 	for _, a := range c.Accepts {
 		parts = append(parts, l.serviceXML(c, a), balancerXML(c, a))
 	}
-	return `<gateway-config xmlns="http://xmlns.kaazing.org/2016/06/gateway" xmlns:kz="urn:kzfast:config:1"` +
-		when(c.Defaults != "", ` kz:defaults="`+c.Defaults+`"`) + ">\n" + strings.Join(parts, "\n") + "</gateway-config>\n"
+	return "<gateway-config" + when(c.IsKaazingFile, ` xmlns="http://xmlns.kaazing.org/2016/06/gateway"`) + ` xmlns:kz="urn:kzfast:config:1"` +
+		when(c.IsPortable && !c.IsKaazingFile, ` kz:defaults="1.5"`) + ">\n" + strings.Join(parts, "\n") + "</gateway-config>\n"
 }
 
 // realmXML has no limit on failed logins, since all clients come from a few addresses.
@@ -43,7 +43,7 @@ func (l *Lab) serviceXML(c *Config, a *Accept) string {
 		when(a.Balancer != "", element("balance", c.uri(a, a.Balancer))),
 		when(a.HasWildcardBalancer, element("balance", fmt.Sprintf("ws://%s:%d/%s", wildcardHost, c.Port, a.Name))), l.typeXML(a),
 		element("accept-options",
-			element("kz:kaazing.conventions", when(a.ConventionsOff && !c.ConventionsOff, "off")),
+			when(c.IsPortable || a.ConventionsOff != c.lacksConventions(a), element("kz:kaazing.conventions", cmp.Or(when(a.ConventionsOff, "off"), "on"))),
 			element("kz:client.allow", a.Allow), element("kz:client.deny", a.Deny),
 			when(a.MaxBody > 0, element("kz:request.body.max", fmt.Sprint(a.MaxBody))),
 			when(a.LoginRole != "", element("kz:forward.auth", l.login.url+"/"+a.LoginRole)+element("kz:forward.auth.headers", userHeader+","+rolesHeader))),

@@ -8,6 +8,7 @@ import (
 	"github.com/kzfast/kzfast/internal/front"
 	"github.com/kzfast/kzfast/internal/front/resolve"
 	"github.com/kzfast/kzfast/internal/httpproto/origin"
+	"github.com/kzfast/kzfast/internal/session"
 )
 
 // NewPolicy returns the origin policy of the accept a, which says what web pages may use it.
@@ -23,6 +24,23 @@ func NewPolicy(c *conf.Service, a *conf.Accept) *origin.Policy {
 		})
 	}
 	return p
+}
+
+// UncheckedPages returns a function that reports whether a request for c comes from a foreign page that c admits only
+// because it admits every origin.
+func UncheckedPages(c *conf.Service) func(*session.Request) bool {
+	var policies []*origin.Policy
+	if slices.ContainsFunc(c.CrossSite, func(x conf.CrossSite) bool { return x.Origin == "*" }) {
+		for _, a := range c.Accepts {
+			policies = append(policies, NewPolicy(c, a))
+		}
+	}
+	return func(r *session.Request) bool {
+		isOwn := func(p *origin.Policy) bool {
+			return !p.Foreign(&origin.Request{Origin: r.Origin, Host: r.Host, Secure: r.Secure})
+		}
+		return len(policies) > 0 && !slices.ContainsFunc(policies, isOwn)
+	}
 }
 
 // passesRequestsOn reports whether the requests of c go on to another server that can check their origins: a backend,

@@ -96,7 +96,7 @@ func (r *rig) addRoutes(dir string) {
 	r.addProxy("/", &front.Route{Origins: open}, httpproxy.Options{PublicHost: true, NoVia: true})
 	r.addProxy("/app/", &front.Route{Origins: anyPage, Hosts: hosts, Compresses: true}, httpproxy.Options{
 		Forwarded: mode.Inject, Hosts: hosts, BehindProxies: true, TokenMarker: "token", Relayed: front.RelayedClient, Hidden: access.IsPass,
-		Request:  &headers.Edit{Remove: []string{"X-Debug"}, User: "X-User", ClientIP: "X-Real-IP", KeepPrivate: true},
+		Request:  &headers.Edit{Remove: []string{"X-Debug"}, User: "X-User", ClientIP: "X-Real-IP"},
 		Upstream: upstream.Options{Policy: upstream.Hash, Sticky: upstream.Sticky{Cookie: "sid"}},
 	})
 	r.addProxy("/stream/", &front.Route{Origins: open, Resumption: grace}, httpproxy.Options{
