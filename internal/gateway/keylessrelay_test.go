@@ -3,10 +3,11 @@ package gateway
 import (
 	"bufio"
 	"fmt"
-	"net"
 	"net/http"
 	"strings"
 	"testing"
+
+	"github.com/kzfast/kzfast/internal/testutil/freeport"
 )
 
 // Members on loopback relay from 127.0.0.1, so a list with that address admits every relay.
@@ -21,15 +22,15 @@ func withClientRule(services, rule string) string {
 }
 
 // upgradeFrom sends a handshake from an address to the first member's balancer.
-func (p *pair) upgradeFrom(from string) (status int, c net.Conn) {
+func (p *pair) upgradeFrom(from string) int {
 	p.t.Helper()
-	c = dialFrom(p.t, from, hostPort(p.ips[0], p.port))
+	c := dialFrom(p.t, from, hostPort(p.ips[0], p.port))
 	fmt.Fprintf(c, "GET /echo HTTP/1.1\r\nHost: %s\r\n%s\r\n\r\n", p.front, strings.Join(upgradeHeaders, "\r\n"))
 	r, err := http.ReadResponse(bufio.NewReader(c), nil)
 	if err != nil {
 		p.t.Fatal(err)
 	}
-	return r.StatusCode, c
+	return r.StatusCode
 }
 
 func TestKeylessRelayObeysNetworkLists(t *testing.T) {
@@ -49,10 +50,35 @@ func TestKeylessRelayObeysNetworkLists(t *testing.T) {
 			p := newPairOf(t, ips, func(i int, services string) string { return withClientRule(services, []string{c.entry, c.target}[i]) })
 			p.connectUntilEachServes(2, func() { p.upgradeFrom(relayInsider) })
 			for range 30 {
-				if status, _ := p.upgradeFrom(relayOutsider); status != http.StatusForbidden {
+				if status := p.upgradeFrom(relayOutsider); status != http.StatusForbidden {
 					t.Fatalf("an outsider gets %d, want 403", status)
 				}
 			}
 		})
+	}
+}
+
+func TestReloadClosesDeniedClientsOfKeylessRelay(t *testing.T) {
+	t.Parallel()
+	p := &pair{t: t, ips: [2]string{"127.0.67.11", "127.0.67.12"}, port: freeport.New(t)}
+	p.front = fmt.Sprintf("balancer.example.com:%d", p.port)
+	gossip := freeport.New(t)
+	config := func(ip, rule string) string {
+		return clusterOf(ip, gossip, "", hostPort(p.ips[0], gossip)) + withClientRule(balanced(ip, p.port, "echo"), rule)
+	}
+	entry := startReloading(t, config(p.ips[0], ""))
+	p.gs = [2]*Gateway{entry.Gateway, start(t, config(p.ips[1], ""))}
+	p.eventuallyOffers(0, 0, 1)
+	outsiders := 0
+	p.connectUntilEachServes(2, func() { p.upgradeFrom(relayInsider) })
+	p.connectUntilEachServes(2, func() {
+		if status := p.upgradeFrom(relayOutsider); status == http.StatusSwitchingProtocols {
+			outsiders++
+		}
+	})
+
+	entry.reload(config(p.ips[0], "<kz:client.deny>"+relayOutsider+"</kz:client.deny>"))
+	if closed := entry.last.Closed["address not allowed any more"]; closed != outsiders {
+		t.Errorf("the reload closes %d clients, want the %d outsiders", closed, outsiders)
 	}
 }

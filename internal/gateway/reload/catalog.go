@@ -56,6 +56,19 @@ func (l *Catalog) All() []*Service { return l.list }
 // ServiceOf returns the service that r belongs to, or nil.
 func (l *Catalog) ServiceOf(r *front.Route) *Service { return l.byConf[l.index.ConfigOf(&r.Route)] }
 
+// balancedBy returns one route of each service behind the balancer r.
+func (l *Catalog) balancedBy(r *front.Route) (routes []*front.Route) {
+	if r.Balancer == nil {
+		return nil
+	}
+	for _, s := range l.list {
+		if len(s.Routes) > 0 && slices.ContainsFunc(s.Config.Balances, func(u conf.URI) bool { return u.String() == r.Accept }) {
+			routes = append(routes, s.Routes[0])
+		}
+	}
+	return routes
+}
+
 // ByPreviousName returns the service that had that name in the previous configuration, or nil if it is gone.
 func (l *Catalog) ByPreviousName(name string) *Service {
 	return l.byConf[l.index.ConfigByPreviousName(name)]

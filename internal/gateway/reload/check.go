@@ -40,6 +40,9 @@ func (m *Migration) check(w *session.Worker, c session.Session, s *successor) (b
 // checkOtherRoutes checks c against every other route whose rules now apply to its request, such as that of a new
 // service with a longer path. If those routes admit the client, it stays with its own service.
 func (m *Migration) checkOtherRoutes(w *session.Worker, c session.Session, s *successor) (by *successor, why *Cause) {
+	if by, why = m.checkRelay(c, s); why != nil {
+		return by, why
+	}
 	found, owners := m.reassess().RoutesOf(c, s.route)
 	for _, to := range append([]*front.Route{found}, owners...) {
 		if to == nil || to == s.route {
@@ -51,6 +54,21 @@ func (m *Migration) checkOtherRoutes(w *session.Worker, c session.Session, s *su
 		why = cmp.Or(m.connectionCloseReason(c, &k.to.Route), closeReason(w, c, by.change, true))
 		if why != nil {
 			return by, why
+		}
+	}
+	return nil, nil
+}
+
+// checkRelay checks a client that a balancer relays against the networks of the services behind it. Without a cluster
+// key, the member that serves the client does not know its address.
+func (m *Migration) checkRelay(c session.Session, s *successor) (by *successor, why *Cause) {
+	if cluster := m.o.Config.Cluster; cluster != nil && len(cluster.Keys) > 0 {
+		return nil, nil
+	}
+	for _, to := range s.balanced {
+		if why = m.connectionCloseReason(c, &to.Route); why != nil {
+			k := otherRoute{s.from, to, true}
+			return m.successorBy(k, func() *successor { return m.newOtherSuccessor(k) }), why
 		}
 	}
 	return nil, nil

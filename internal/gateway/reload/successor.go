@@ -13,6 +13,7 @@ import (
 type successor struct {
 	from          *RetiredRoute
 	route         *front.Route             // route is the new route, or nil if the service was removed.
+	balanced      []*front.Route           // balanced has a route of each service behind the new route, if that is a balancer.
 	change        *RuleChange              // change is nil if the new rules affect no client.
 	continues     bool                     // continues is set if the new service can take over open sessions.
 	claims        session.ClaimHolder      // claims is the new service, if it counts requests toward backend limits.
@@ -35,7 +36,7 @@ func newSuccessor(l *Catalog, from *RetiredRoute, realmsNow map[string]*wire.Rea
 	}
 	service := l.ServiceOf(now)
 	s.route, s.continues = now, adoptsSessions(service)
-	s.claims = service.Claims
+	s.claims, s.balanced = service.Claims, l.balancedBy(now)
 	s.setChange(CompareRules(r.Rules, l.RulesOf(now), from.realms, realmsNow))
 	return s
 }
