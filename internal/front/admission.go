@@ -2,6 +2,7 @@ package front
 
 import (
 	"net/http"
+	"slices"
 	"time"
 
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
@@ -115,6 +116,7 @@ func (x *exchange) admit(req *request) (then outcome, ok bool) {
 	req.renewed = x.admission.renewal()
 	switch v {
 	case admitted:
+		req.cookieLogin = hasCookieLogin(req.route) || slices.ContainsFunc(req.owners, hasCookieLogin)
 		if !x.prepareHeaders(req) {
 			x.refused(BadRequest, req.route, req, errTwoUsers)
 			return x.w.res.refuse(errTwoUsers), false

@@ -54,6 +54,8 @@ type delivery struct {
 	renewed *renewal // nil for most
 	varies  bool     // another page may get another answer
 	private bool     // the request belongs to a resumable session, so no cache may store the response
+
+	cookieLogin bool // a cookie may have admitted the request, at its route or at an owner
 }
 
 // own replaces what d borrows from the request by copies.

@@ -192,6 +192,9 @@ func (rc *requestContext) finishWithReply() {
 func (rc *requestContext) editReply() {
 	if r := &rc.w.res; rc.route != nil {
 		r.Fields, r.edited = rc.route.HandlerResponse.Apply(r.Fields, headers.Login{}), true
+		if rc.needsPrivate(r.Status, r.Fields) {
+			r.Fields = append(r.Fields, cachePrivately)
+		}
 	}
 }
 

@@ -1,6 +1,7 @@
 package front
 
 import (
+	"net/http"
 	"slices"
 	"strconv"
 	"time"
@@ -70,6 +71,10 @@ func (rc *requestContext) writeHead(status int, reason []byte, fields []http1.Fi
 	rc.setUnframed(isUnframed)
 	status, reason, fields = rc.applyCORS(status, reason, fields)
 	rc.countResponse(status)
+	if rc.needsPrivate(status, fields) {
+		rc.w.privateFields = append(append(rc.w.privateFields[:0], fields...), cachePrivately)
+		fields = rc.w.privateFields
+	}
 	fields = rc.withRenewed(fields)
 	if s := streamOf(rc.x); s == nil || rc.encoding != nil || !s.WriteHead(status, fields) {
 		rc.w.Out = append(appendHead(rc.w.Out[:0], status, reason, fields), connectionLine(rc, isUnframed)...)
@@ -77,6 +82,21 @@ func (rc *requestContext) writeHead(status int, reason []byte, fields []http1.Fi
 		rc.sendHead(rc.w.Out)
 	}
 	rc.restartHalfCloseTimer()
+}
+
+var cachePrivately = http1.Field{Name: []byte("Cache-Control"), Value: []byte("private")}
+
+func hasCookieLogin(r *Route) bool { return r != nil && r.Options.CookieLogin }
+
+// needsPrivate reports whether a response must get "Cache-Control: private", because it is behind a cookie login and
+// has no policy of its own. Shared caches recognize only Authorization as a login (RFC 9111 §3.5), and would serve the
+// response to anybody. A 304 is left alone, because its header would replace the policy of the stored response.
+func (d *delivery) needsPrivate(status int, fields []http1.Field) bool {
+	if !d.cookieLogin || status == http.StatusNotModified {
+		return false
+	}
+	_, hasPolicy := http1.Find(fields, "Cache-Control")
+	return !hasPolicy
 }
 
 // connectionLine returns the header line that tells an HTTP/1 client whether the connection stays open after the

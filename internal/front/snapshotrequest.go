@@ -81,7 +81,7 @@ func (w *Worker) restoreExchange(k *session.RequestSnapshot, t session.Transport
 func restoreDelivery(k *session.RequestSnapshot, r *Route) delivery {
 	return delivery{
 		route: r, via: httpxe.Via(k.Via), legacy: k.Legacy, upgrade: k.Upgrade, close: k.Close, isHead: k.Head,
-		carrier: k.Carrier, cors: fieldsOf(k.CORS), renewed: newRenewal(fieldsOf(k.Renewed)),
+		carrier: k.Carrier, cors: fieldsOf(k.CORS), renewed: newRenewal(fieldsOf(k.Renewed)), cookieLogin: hasCookieLogin(r),
 	}
 }
 

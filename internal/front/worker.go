@@ -140,6 +140,7 @@ type scratch struct {
 	res                   response
 	url                   []byte
 	text                  []byte
+	privateFields         []http1.Field // privateFields holds a backend's headers plus cachePrivately.
 
 	requestIDField []byte // requestIDField holds the name and value of the request ID header in req.
 	authRequest    subrequestScratch

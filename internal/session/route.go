@@ -38,6 +38,7 @@ type Options struct {
 	Inactivity     time.Duration  // Inactivity is the option ws.inactivity.timeout. Zero disables it.
 	Plain          bool           // Plain turns off outgoing compression, even for clients that negotiated it before a reload.
 	ForwardControl bool           // Pings, pongs and empty Close frames pass between a client and its backend.
+	CookieLogin    bool           // A cookie can log a client in, so a shared cache cannot tell that a response is protected.
 	PendingLimit   int            // PendingLimit bounds the bytes queued for one client. Zero selects the engine's default.
 	HeldLimit      int            // HeldLimit bounds the bytes buffered for an emulated client between requests, unless it is 0.
 	// Tune, if not nil, sets the socket options of each session. Its errors are ignored.

@@ -22,6 +22,7 @@ func (x *Index) SetResponses(r *front.Route, s *conf.Service) {
 		}
 		regular, always = regular.Only(applies), always.Only(applies)
 	}
+	r.Options.CookieLogin = s.ForwardAuth.IsOn() || s.Protected && len(s.Realm.Cookies) > 0
 	r.Response, r.HandlerResponse = EditOf(regular), EditOf(regular)
 	if s.Proxy != nil || s.HTTPProxy != nil { // a proxy's handler emits only errors and backend responses, which get only the "always" headers
 		r.HandlerResponse = EditOf(always)
