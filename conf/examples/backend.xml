@@ -7,7 +7,7 @@
 
   For a cluster, give the service "chat" in member.xml or multicast.xml the same connect and type.
 -->
-<gateway-config xmlns:kz="urn:kzfast:config:1" kz:defaults="1.5">
+<gateway-config xmlns:kz="urn:kzfast:config:1">
 
   <properties>
     <property><name>backend</name><value>ws://localhost:9000/chat</value></property>

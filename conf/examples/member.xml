@@ -7,7 +7,7 @@
     kzfast -config member.xml -D n=3
     kzfast client -n 3 ws://localhost:8000/chat
 -->
-<gateway-config xmlns:kz="urn:kzfast:config:1" kz:defaults="1.5">
+<gateway-config xmlns:kz="urn:kzfast:config:1">
 
   <properties>
     <property><name>n</name><value>1</value></property>

@@ -7,7 +7,7 @@
 
   README.md has the command that generates the key.
 -->
-<gateway-config xmlns:kz="urn:kzfast:config:1" kz:defaults="1.5">
+<gateway-config xmlns:kz="urn:kzfast:config:1">
 
   <properties>
     <property><name>address</name><value>127.0.0.1</value></property>

@@ -1,6 +1,6 @@
 <?xml version="1.0" encoding="UTF-8"?>
 <!-- An echo service over TLS. README.md has the commands that generate its certificate and connect to it. -->
-<gateway-config xmlns:kz="urn:kzfast:config:1" kz:defaults="1.5">
+<gateway-config xmlns:kz="urn:kzfast:config:1">
 
   <service>
     <name>chat</name>

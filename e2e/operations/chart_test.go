@@ -161,21 +161,17 @@ func TestWithHelmChartScalesDownAsFastAsPodsDrain(t *testing.T) {
 	}
 }
 
-// Pods of the previous release read the new ConfigMap until they are replaced, so what only this release knows goes
-// into the environment.
+// The environment also reaches a configuration of the user's own.
 func TestWithHelmChartSetsDrainModeAndDefaultsInThePod(t *testing.T) {
 	t.Parallel()
 	finish := core.EnvVar{Name: "KZFAST_DRAIN_MODE", Value: "finish"}
 	for set, want := range map[string][]core.EnvVar{
 		"gateway=null":                {finish},
 		`gateway.drain\.mode=gradual`: {{Name: finish.Name, Value: "gradual"}},
-		"defaults=1.4":                {finish, {Name: "KZFAST_DEFAULTS", Value: "1.4"}},
+		"defaults=1.3":                {finish, {Name: "KZFAST_DEFAULTS", Value: "1.3"}},
 	} {
 		if got := rendered[apps.StatefulSet](t, "statefulset.yaml", "--set", set).Spec.Template.Spec.Containers[0].Env[1:]; !slices.Equal(got, want) {
 			t.Errorf("--set %s: the environment has %v, want %v", set, got, want)
-		}
-		if config := rendered[core.ConfigMap](t, "configmap.yaml", "--set", set).Data["member.xml"]; strings.Contains(config, "kz:drain.mode") {
-			t.Errorf("--set %s: release 1.3.0 would reject:\n%s", set, config)
 		}
 	}
 }

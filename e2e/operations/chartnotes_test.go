@@ -11,7 +11,6 @@ func TestWithHelmNotesPrintTheTimeout(t *testing.T) {
 	t.Parallel()
 	for values, want := range map[string]string{
 		"replicas=3":                 "--timeout 675s\n",
-		"replicas=1":                 "--set-string defaults=1.5\n",
 		"replicas=2,drainSeconds=20": "--timeout 250s\n",
 		"autoscaling.enabled=true":   "--timeout 2250s\n",
 	} {

@@ -6,7 +6,7 @@
 
      After a change, `kzfast check /etc/kzfast/member.xml` says whether the file is right, and
      `systemctl reload kzfast` has the gateway go on with it. No client loses its connection. -->
-<gateway-config xmlns="http://xmlns.kaazing.org/2016/06/gateway" xmlns:kz="urn:kzfast:config:1">
+<gateway-config xmlns:kz="urn:kzfast:config:1">
 
   <!-- Values that are used below, as ${name}. -->
   <properties>

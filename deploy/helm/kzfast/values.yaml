@@ -36,8 +36,7 @@ files: {}
 # A complete configuration that replaces the generated one: --set-file config=member.xml. See docs/kubernetes.md.
 config: ""
 
-# The version of the defaults, in quotes: "1.4", or "1.5", which needs an image of 1.5.0 or later.
-# Empty keeps those of 1.3. A change replaces the pods.
+# Overrides the kind of the configuration: see docs/reference/helm-chart.md. Empty lets the file decide. A change replaces the pods.
 defaults: ""
 
 # Accept options for all services, such as ws.inactivity.timeout or kz:trusted.proxies.

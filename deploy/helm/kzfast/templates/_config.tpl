@@ -11,7 +11,7 @@ member.xml: |2
   {{- end }}
 {{- with .Values.xml }}
 more.xml: |
-  <gateway-config xmlns="http://xmlns.kaazing.org/2016/06/gateway" xmlns:kz="urn:kzfast:config:1">
+  <gateway-config xmlns:kz="urn:kzfast:config:1">
     {{- . | trim | nindent 4 }}
   </gateway-config>
 {{- end }}
@@ -22,7 +22,7 @@ more.xml: |
 {{- end }}
 
 {{- define "kzfast.config" -}}
-<gateway-config xmlns="http://xmlns.kaazing.org/2016/06/gateway" xmlns:kz="urn:kzfast:config:1" xmlns:xi="http://www.w3.org/2001/XInclude">
+<gateway-config xmlns:kz="urn:kzfast:config:1" xmlns:xi="http://www.w3.org/2001/XInclude">
   <cluster>
     <name>{{ .Release.Namespace }}/{{ .Release.Name }}</name>
     <accept>tcp://${POD_IP}:5942</accept>

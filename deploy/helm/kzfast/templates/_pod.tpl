@@ -37,7 +37,6 @@ spec:
       env:
         - name: POD_IP
           valueFrom: {fieldRef: {fieldPath: status.podIP}}
-        {{- /* Not in the ConfigMap, which pods of 1.3.0 read until they are replaced. */}}
         - {name: KZFAST_DRAIN_MODE, value: {{ get (.Values.gateway | default dict) "drain.mode" | default "finish" | quote }}}
         {{- with .Values.defaults }}
         - {name: KZFAST_DEFAULTS, value: {{ quote . }}}
