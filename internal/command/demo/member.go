@@ -17,7 +17,7 @@ func (m *member) start(o *Options, r *room, line func(string), exited func(error
 	if err := m.run(o, r, m.Name, args, line, exited); err != nil {
 		return err
 	}
-	m.view = view{public: m.PublicURI()}
+	m.view = view{public: m.PublicURI(), members: 1}
 	m.down.Store(false)
 	return nil
 }

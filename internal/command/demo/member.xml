@@ -1,7 +1,7 @@
 <?xml version="1.0" encoding="UTF-8"?>
 <!-- A member of the demo: what `kzfast init` makes, and three more balancers. Behind them is one back end for both members:
      it counts the messages of each client, and goes on with that after a restart. -->
-<gateway-config xmlns="http://xmlns.kaazing.org/2014/09/gateway" xmlns:kz="urn:kzfast:config:1" xmlns:xi="http://www.w3.org/2001/XInclude">
+<gateway-config xmlns:kz="urn:kzfast:config:1" xmlns:xi="http://www.w3.org/2001/XInclude">
 
   <xi:include href="conf/cluster-member-1-config.xml"/>
 

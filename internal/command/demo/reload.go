@@ -67,8 +67,8 @@ func (s *show) goOn() {
 
 // A member's log says how long its clients waited, or why nothing has changed.
 var (
-	reloadedLine = regexp.MustCompile(`^INFO +reloaded\b.*?(?:took=| in )([\d.]+) ?(µs|ms|s)\b`)
-	refusedLine  = regexp.MustCompile(`^\w+ +not reloaded\b.*`)
+	reloadedLine = regexp.MustCompile(`\bINFO +reloaded\b.*?(?:took=| in )([\d.]+) ?(µs|ms|s)\b`)
+	refusedLine  = regexp.MustCompile(`\bERROR +not reloaded\b.*`)
 )
 
 // heard takes a line of the log of the member that was told to reload.

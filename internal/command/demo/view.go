@@ -1,34 +1,28 @@
 package demo
 
 import (
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 )
 
-// A view is what one member's log says of its cluster. The lines are those
-// operators grep for (management.md §1).
+// A view is what one member's log says of its cluster.
 type view struct {
 	public  string // URI of the balancer
 	members int
 	targets []string // behind the public URI
 }
 
+// membersLine matches the line for a member that has joined or left, and the number of members afterwards.
+var membersLine = regexp.MustCompile(`\bCluster member .* members=(\d+)`)
+
 // read takes one line of the log.
 func (v *view) read(line string) {
-	line = strings.TrimSpace(line)
-	if rest, ok := strings.CutPrefix(line, "Members ["); ok {
-		n, _, _ := strings.Cut(rest, "]")
-		if members, err := strconv.Atoi(n); err == nil {
-			v.members = members
-		}
-		return
+	if m := membersLine.FindStringSubmatch(line); m != nil {
+		v.members, _ = strconv.Atoi(m[1]) // The pattern admits only digits.
 	}
-	line = strings.TrimSpace(strings.TrimPrefix(line, "INFO"))
-	if line == "Current shared balancer map:" {
-		v.targets = nil
-	}
-	if rest, ok := strings.CutPrefix(line, "balance URI: "+v.public+" "); ok {
+	if _, rest, ok := strings.Cut(line, "balance URI: "+v.public+" "); ok {
 		_, list, _ := strings.Cut(rest, "[")
 		list, _, _ = strings.Cut(list, "]")
 		v.targets = strings.Split(list, ", ")

@@ -5,21 +5,10 @@ import (
 	"testing"
 )
 
-const formedLog = `INFO  Current cluster members:
-INFO        member: tcp://127.0.0.4:5942
-INFO  Current shared balancer map:
-INFO       balance URI: ws://localhost:8001/echo    target list: [ws://127.0.0.4:8001/echo]
-INFO  
-
-Members [2] {
-	Member [127.0.0.4:5942] this
-	Member [127.0.0.5:5943]
-}
-
-INFO  Cluster member tcp://127.0.0.5:5943 is now online
-INFO  Current shared balancer map:
-INFO       balance URI: ws://localhost:8001/echo    target list: [ws://127.0.0.4:8001/echo, ws://127.0.0.5:8001/echo]
-INFO       balance URI: ws://localhost:8001/spread    target list: [ws://127.0.0.4:8001/spread]`
+const formedLog = `2027-01-08T12:00:00.000Z INFO  balance URI: ws://localhost:8001/echo    target list: [ws://127.0.0.4:8001/echo]
+2027-01-08T12:00:00.100Z INFO  Cluster member tcp://127.0.0.5:5943 is now online  members=2
+2027-01-08T12:00:00.100Z INFO  balance URI: ws://localhost:8001/echo    target list: [ws://127.0.0.4:8001/echo, ws://127.0.0.5:8001/echo]
+2027-01-08T12:00:00.100Z INFO  balance URI: ws://localhost:8001/spread    target list: [ws://127.0.0.4:8001/spread]`
 
 func TestView(t *testing.T) {
 	one, two := &places[0], &places[1]
@@ -41,8 +30,8 @@ func TestView(t *testing.T) {
 	check("at first", false, false)
 	read(formedLog)
 	check("formed", true, false)
-	read("Members [1] {\nINFO  Current shared balancer map:\n")
+	read("WARN  Cluster member tcp://127.0.0.5:5943 has gone down  reason=failed  members=1\nINFO  balance URI: ws://localhost:8001/echo    target list: []")
 	check("map is empty", false, false)
-	read("INFO       balance URI: ws://localhost:8001/echo    target list: [ws://127.0.0.4:8001/echo]")
+	read("INFO  balance URI: ws://localhost:8001/echo    target list: [ws://127.0.0.4:8001/echo]")
 	check("alone", false, true)
 }

@@ -50,10 +50,13 @@ func TestConfigurationsAreRight(t *testing.T) {
 		}
 		return c
 	}
-	for _, folder := range []string{"conf", "web/extras/samples/cluster"} {
+	for folder, kind := range map[string]conf.Kind{"conf": conf.KzfastFile, "web/extras/samples/cluster": conf.KaazingFile} {
 		members := []*conf.Config{load(filepath.Join(dir, folder, "cluster-member-1-config.xml")), load(filepath.Join(dir, folder, "cluster-member-2-config.xml"))}
 		if faults := conf.CheckMembers(members, nil); len(faults) > 0 {
 			t.Errorf("members of %s: %v", folder, faults)
+		}
+		if got := members[0].Kind(); got != kind {
+			t.Errorf("%s has a %s, want a %s", folder, got, kind)
 		}
 	}
 	path := filepath.Join(dir, "conf", "gateway-config.xml")

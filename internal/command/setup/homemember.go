@@ -1,10 +1,15 @@
 package setup
 
-import "fmt"
+import (
+	"fmt"
+
+	"github.com/kzfast/kzfast/conf"
+)
 
 // A member is what the template conf/cluster-member.xml needs to know.
 type member struct {
 	Number      int
+	Namespace   string // of a KAAZING file, or "" for a kzfast file
 	Public      string // host of the cluster
 	Host        string // of the member
 	Address     string
@@ -19,9 +24,9 @@ func local(n int) member {
 	return member{Number: n, Public: "localhost", Host: address, Address: address, ClusterPort: 5941 + n, BasePort: 8001, Shared: true}
 }
 
-// sample members have the names and addresses of the vendor's high-availability guide.
+// sample members have the namespace, names and addresses of the vendor's high-availability guide.
 func sample(n int) member {
-	return member{Number: n, Public: "example.com", Host: fmt.Sprintf("member%d.example.com", n), Address: fmt.Sprintf("172.19.19.%d", 3+n), ClusterPort: 5941 + n, BasePort: 8000}
+	return member{Number: n, Namespace: conf.NS201409.URI(), Public: "example.com", Host: fmt.Sprintf("member%d.example.com", n), Address: fmt.Sprintf("172.19.19.%d", 3+n), ClusterPort: 5941 + n, BasePort: 8000}
 }
 
 // Names are the public hosts.

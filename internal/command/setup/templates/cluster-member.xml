@@ -15,7 +15,7 @@
 {{end}}
      The members' files differ in the properties node.hostname, gateway.ip.address and cluster.port, and in
      the name of the member. -->
-<gateway-config xmlns="http://xmlns.kaazing.org/2014/09/gateway" xmlns:kz="urn:kzfast:config:1">
+<gateway-config{{with .Namespace}} xmlns="{{.}}"{{end}} xmlns:kz="urn:kzfast:config:1">
 
   <properties>
     <property>

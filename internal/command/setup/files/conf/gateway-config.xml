@@ -3,7 +3,7 @@
 
      After a change, `kzfast check FILE` validates the file, and `kzfast reload` applies it to the
      running gateway. WebSockets stay open (exceptions: docs/zero-downtime.md). -->
-<gateway-config xmlns="http://xmlns.kaazing.org/2016/06/gateway" xmlns:kz="urn:kzfast:config:1">
+<gateway-config xmlns:kz="urn:kzfast:config:1">
 
   <!-- Values that are used below, as ${name}. -->
   <properties>
@@ -31,7 +31,6 @@
     <type>directory</type>
     <properties>
       <directory>/extras</directory>
-      <welcome-file>index.html</welcome-file>
     </properties>
   </service>
 
