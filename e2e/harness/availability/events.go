@@ -12,7 +12,6 @@ type Event struct {
 	Title string
 
 	name       string
-	isPlanned  bool                      // its goals hold for the chart without defaults 1.4 too
 	callLength time.Duration             // of streams and WebSocket calls
 	isRelease  func(generation int) bool // which members run the latest release; nil: none
 	play       func(*trial)
@@ -23,9 +22,9 @@ const shortCall = 5 * time.Second
 
 // The events.
 var (
-	Rollout = &Event{Title: "all members are replaced in turn", name: "rollout", isPlanned: true, callLength: shortCall, play: rollOut, judge: judgeRollout}
+	Rollout = &Event{Title: "all members are replaced in turn", name: "rollout", callLength: shortCall, play: rollOut, judge: judgeRollout}
 	// LongCalls outlast the 30 s that SIGTERM alone would give them.
-	LongCalls   = &Event{Title: "a member is replaced under calls of 40 s", name: "long-calls", isPlanned: true, callLength: 40 * time.Second, play: replaceOne, judge: judgeRollout}
+	LongCalls   = &Event{Title: "a member is replaced under calls of 40 s", name: "long-calls", callLength: 40 * time.Second, play: replaceOne, judge: judgeRollout}
 	Refused     = &Event{Title: "the backends refuse one member", name: "refused", callLength: shortCall, play: cutOff(rejected, 5*time.Second), judge: judgeCutOff(2)}
 	Dropped     = &Event{Title: "the backends go silent for one member", name: "dropped", callLength: shortCall, play: cutOff(dropped, 14*time.Second), judge: judgeCutOff(10)}
 	AllRefused  = &Event{Title: "the backends refuse all members", name: "all-refused", callLength: shortCall, play: cutOffAll(rejected, 3*time.Second), judge: judgeAllRefused}
@@ -37,11 +36,11 @@ var (
 
 	// Mixed alternates between the latest release and the working tree, and Released is its baseline.
 	Mixed = &Event{
-		Title: "rollouts from the latest release and back", name: "mixed", isPlanned: true, callLength: shortCall,
+		Title: "rollouts from the latest release and back", name: "mixed", callLength: shortCall,
 		isRelease: func(generation int) bool { return generation%2 == 0 }, play: rollOut, judge: judgeMixed,
 	}
 	Released = &Event{
-		Title: "rollouts of the latest release alone", name: "released", isPlanned: true, callLength: shortCall,
+		Title: "rollouts of the latest release alone", name: "released", callLength: shortCall,
 		isRelease: func(int) bool { return true }, play: rollOut, judge: judgeMixed,
 	}
 )

@@ -4,12 +4,9 @@ package availability
 
 import (
 	"fmt"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"time"
-
-	"sigs.k8s.io/yaml"
 
 	"github.com/kzfast/kzfast/e2e/harness"
 )
@@ -53,7 +50,7 @@ const (
 func (c *cluster) deadline() time.Duration {
 	d := c.Shape.linger + c.Event.callLength + 3*time.Second + c.Slack
 	if c.Event.isRelease != nil {
-		// A second stream can follow on a keep-alive connection, and the old defaults abort that too at the deadline.
+		// A second stream can follow on a keep-alive connection, and the release may abort that too at the deadline.
 		d += c.Event.callLength
 	}
 	return d
@@ -65,11 +62,11 @@ func (c *cluster) isRelease(m *member) bool {
 }
 
 func (c *cluster) container(m *member, args ...string) container {
-	program := harness.Kzfast(c.T)
-	if c.isRelease(m) {
-		program = harness.Latest.Program(c.T)
+	box := container{program: harness.Kzfast(c.T), args: args, preStop: []string{"drain", "--wait", "--deadline", c.deadline().String()}}
+	if c.isRelease(m) { // It has the defaults of a kzfast file only on request.
+		box.program, box.env = harness.Latest.Program(c.T), []string{"KZFAST_DEFAULTS=1.5"}
 	}
-	return container{program: program, args: args, preStop: []string{"drain", "--wait", "--deadline", c.deadline().String()}}
+	return box
 }
 
 func (c *cluster) keyVariable() string {
@@ -83,14 +80,14 @@ func fromEnvironment(c *cluster, m *member) container {
 		port = innerPort
 	}
 	box := c.container(m, "run")
-	box.env = []string{
-		"KZFAST_FRONT=https://" + publicName + "/", "KZFAST_BEHIND=http://" + backendName + ":" + port,
-		"KZFAST_HOSTS=" + membersName, c.keyVariable(),
-	}
-	if c.ca == nil { // only what the latest release has too
+	box.env = append(box.env,
+		"KZFAST_FRONT=https://"+publicName+"/", "KZFAST_BEHIND=http://"+backendName+":"+port,
+		"KZFAST_HOSTS="+membersName, c.keyVariable(),
+	)
+	if c.ca == nil {
 		box.env = append(box.env, "KZFAST_CERTIFICATE="+c.certificate)
 	} else {
-		box.env = append(box.env, "KZFAST_DEFAULTS=1.4", "KZFAST_PROBE_LISTEN=:9001", "KZFAST_ACME_DIRECTORY="+c.ca.Directory, "KZFAST_ACME_CA_FILE="+c.ca.CAFile)
+		box.env = append(box.env, "KZFAST_PROBE_LISTEN=:9001", "KZFAST_ACME_DIRECTORY="+c.ca.Directory, "KZFAST_ACME_CA_FILE="+c.ca.CAFile)
 	}
 	if c.Grace {
 		box.env = append(box.env, "KZFAST_GRACE="+grace)
@@ -100,10 +97,10 @@ func fromEnvironment(c *cluster, m *member) container {
 
 func innerGateway(c *cluster, m *member) container {
 	box := c.container(m, "run")
-	box.env = []string{
-		"KZFAST_DEFAULTS=1.4", "KZFAST_FRONT=:" + innerPort, "KZFAST_BEHIND=http://127.0.0.1:" + appPort, "KZFAST_GRACE=" + grace,
-		"KZFAST_HOSTS=" + backendName, c.keyVariable(),
-	}
+	box.env = append(box.env,
+		"KZFAST_FRONT=:"+innerPort, "KZFAST_BEHIND=http://127.0.0.1:"+appPort, "KZFAST_GRACE="+grace,
+		"KZFAST_HOSTS="+backendName, c.keyVariable(),
+	)
 	return box
 }
 
@@ -123,58 +120,12 @@ func withBalancer(c *cluster, m *member) container {
 		"security", e("kz:certificate", e("kz:file", c.certificate)),
 		"kz:gateway", e("kz:probe.listen", "9001"),
 	)
-	return c.container(m, "-config", c.write(hostName(m.host)+".xml", `<gateway-config xmlns:kz="urn:kzfast:config:1" kz:defaults="1.4">`+text+"</gateway-config>\n"))
-}
-
-// A manifest has the fields of the chart's ConfigMap and StatefulSet that make up a container.
-type manifest struct {
-	Data map[string]string
-	Spec struct {
-		Template struct {
-			Spec struct {
-				Containers []struct {
-					Args      []string
-					Env       []struct{ Name, Value string }
-					Lifecycle struct {
-						PreStop struct{ Exec struct{ Command []string } }
-					}
-				}
-			}
-		}
-	}
+	return c.container(m, "-config", c.write(hostName(m.host)+".xml", e("gateway-config", text)))
 }
 
 // fromChart takes the configuration, arguments, environment and preStop command from the chart. Only the paths of its volumes change.
 func fromChart(c *cluster, m *member) container {
-	rendered, config := c.renderChart(m), fmt.Sprintf("member-%d.xml", m.host)
-	mount := strings.NewReplacer("/etc/kzfast/member.xml", filepath.Join(c.dir, config), "/etc/kzfast-key/cluster.key", c.keyFile,
-		"/etc/kzfast-tls/tls.crt", c.certificate, "/etc/kzfast-tls/tls.key", c.certificate)
-	var parts manifest
-	for document := range strings.SplitSeq(mount.Replace(rendered), "\n---\n") {
-		c.must(yaml.Unmarshal([]byte(document), &parts))
-	}
-	c.write(config, parts.Data["member.xml"])
-	spec := parts.Spec.Template.Spec.Containers[0]
-	box := c.container(m, spec.Args...)
-	box.preStop = spec.Lifecycle.PreStop.Exec.Command[1:]
-	for _, v := range spec.Env {
-		if v.Name == "POD_IP" {
-			v.Value = c.ip(m.host)
-		}
-		box.env = append(box.env, v.Name+"="+v.Value)
-	}
-	return box
-}
-
-func (c *cluster) renderChart(m *member) string {
-	programs, err := harness.KubernetesPrograms()
-	if err != nil {
-		c.T.Skip(err)
-	}
-	root, properties, defaults := "..", "", ""
-	if !c.Event.isPlanned {
-		defaults = `defaults: "1.4"`
-	}
+	root, properties, config := "..", "", fmt.Sprintf("member-%d.xml", m.host)
 	if c.isRelease(m) {
 		root = harness.Latest.Source(c.T)
 	}
@@ -185,7 +136,12 @@ func (c *cluster) renderChart(m *member) string {
 services: [{name: site, type: http.proxy, path: /, connect: "http://%s:%s/", properties: {%s}}]
 tls: {secretName: tls}
 drainSeconds: %.0f
-`, c.authority(), backendName, appPort, properties, c.deadline().Seconds())+defaults)
-	return harness.Output(c.T, exec.Command(filepath.Join(programs, "helm"), "template", "kzfast", filepath.Join(root, "deploy/helm/kzfast"),
-		"--values", values, "--show-only", "templates/configmap.yaml", "--show-only", "templates/statefulset.yaml"))
+`, c.authority(), backendName, appPort, properties, c.deadline().Seconds()))
+	mount := strings.NewReplacer("/etc/kzfast/member.xml", filepath.Join(c.dir, config), "/etc/kzfast-key/cluster.key", c.keyFile,
+		"/etc/kzfast-tls/tls.crt", c.certificate, "/etc/kzfast-tls/tls.key", c.certificate)
+	pod := RenderPod(c.T, root, c.ip(m.host), mount, "--values", values)
+	c.write(config, pod.Config)
+	box := c.container(m, pod.Args...)
+	box.env, box.preStop = append(box.env, pod.Env...), pod.PreStop
+	return box
 }

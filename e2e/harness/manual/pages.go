@@ -192,7 +192,7 @@ func whole(part string) string {
 		}
 		part += "</security>"
 	}
-	return `<gateway-config xmlns="http://xmlns.kaazing.org/2016/06/gateway" xmlns:kz="urn:kzfast:config:1" kz:defaults="1.5">` + part + "</gateway-config>\n"
+	return "<gateway-config>" + part + "</gateway-config>\n"
 }
 
 const anyRealm = "<realm><name>%s</name><authentication><http-challenge-scheme>Basic</http-challenge-scheme><login-modules><login-module>" +
