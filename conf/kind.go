@@ -24,6 +24,14 @@ func (k Kind) String() string {
 	return [...]string{KzfastFile: "kzfast file", KaazingFile: "KAAZING file"}[k]
 }
 
+// Summary returns the name of the kind, and for a KAAZING file what follows from it.
+func (k Kind) Summary() string {
+	if k == KaazingFile {
+		return k.String() + ", so ten options keep that gateway's defaults (docs/reference/kaazing.md#two-kinds-of-file)"
+	}
+	return k.String()
+}
+
 // ParseKind reads a value of kz:defaults, of --defaults or of KZFAST_DEFAULTS.
 func ParseKind(text string) (Kind, error) {
 	switch strings.TrimSpace(text) {
@@ -70,7 +78,11 @@ func (l *loader) selectKind() {
 	}
 	l.cfg.kind = l.kind
 	if l.kind == KzfastFile { // so that members with files of different kinds are seen to differ
-		l.cfg.Settings = append(l.cfg.Settings, Setting{Path: kindAttribute, Value: "1.5", Line: l.root.pos.Line})
+		setting := Setting{Path: kindAttribute, Value: "1.5"}
+		if first != nil {
+			setting.Line = l.root.pos.Line
+		}
+		l.cfg.Settings = append(l.cfg.Settings, setting)
 	}
 }
 

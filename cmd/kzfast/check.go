@@ -1,7 +1,6 @@
 package main
 
 import (
-
 	"github.com/spf13/cobra"
 
 	"github.com/kzfast/kzfast/internal/gateway/check"
@@ -25,7 +24,8 @@ Since a file may belong to another machine, findings about this host are only wa
 --resolve makes them errors: use it on the machine that runs the file. With several files
 it also shows what the host names of balancers resolve to.
 
-Notes on standard error point out what is valid but rarely meant. They change no exit status.
+Standard error says whether a file is kzfast's or KAAZING Gateway's, and has notes on what is
+valid but rarely meant. They change no exit status.
 
 Exit status: 0 valid, 255 invalid, 2 usage error.`,
 		Args: cobra.MinimumNArgs(1),

@@ -16,11 +16,13 @@ import (
 )
 
 const (
-	withDefaults13 = `index 404 "", pinned "max-age=60", .env 200, range 200, encoding "", redirect 300, backend sees [false   ]`
-	withDefaults14 = `index 200 "no-cache", pinned "max-age=60", .env 404, range 206, encoding "gzip", redirect 302, backend sees [true 127.0.0.1 127.0.0.1 /api]`
+	kaazingNamespace = `xmlns="http://xmlns.kaazing.org/2016/06/gateway"`
+
+	asKaazingFile = `index 404 "", pinned "max-age=60", .env 404, range 206, encoding "gzip", redirect 302, backend sees [false   ]`
+	asKzfastFile  = `index 200 "no-cache", pinned "max-age=60", .env 404, range 206, encoding "gzip", redirect 302, backend sees [true 127.0.0.1 127.0.0.1 /api]`
 )
 
-// A bareSite has files, a backend and a redirect, and sets none of the options that a version chooses.
+// A bareSite has files, a backend and a redirect, and sets no option.
 type bareSite struct {
 	*shell
 	front, backend string
@@ -72,18 +74,17 @@ func (s *bareSite) mustBehave(want string) {
 	}
 }
 
-func TestFileFlagAndVariableSelectTheDefaults(t *testing.T) {
+func TestFileFlagAndVariableChooseTheKind(t *testing.T) {
 	testkit.Slow(t)
 	t.Parallel()
 	for i, tt := range []struct{ attribute, variable, command, want string }{
-		{"", "", "run --config site.xml", withDefaults13},
-		{`kz:defaults="1.4"`, "", "-config site.xml", withDefaults14},
-		{"", "1.4", "-config site.xml", withDefaults14},
-		{"", "1.5", "-config site.xml", withDefaults14},
-		{"", "", "run --config site.xml --defaults 1.5", withDefaults14},
-		{"", "", "run --config site.xml --defaults 1.4", withDefaults14},
-		{"", "1.4", "-config site.xml -defaults 1.3", withDefaults13},
-		{`kz:defaults="1.3"`, "1.4", "run --config site.xml --defaults 1.4", withDefaults13},
+		{"", "", "run --config site.xml", asKzfastFile},
+		{kaazingNamespace, "", "run --config site.xml", asKaazingFile},
+		{kaazingNamespace + ` kz:defaults="1.4"`, "", "-config site.xml", asKzfastFile},
+		{kaazingNamespace, "1.5", "-config site.xml", asKzfastFile},
+		{kaazingNamespace, "", "run --config site.xml --defaults 1.4", asKzfastFile},
+		{"", "1.5", "-config site.xml -defaults 1.3", asKaazingFile},
+		{`kz:defaults="1.3"`, "1.5", "run --config site.xml --defaults 1.5", asKaazingFile},
 	} {
 		t.Run(fmt.Sprint(i), func(t *testing.T) {
 			s := newBareSite(t, "KZFAST_DEFAULTS="+tt.variable)
@@ -94,46 +95,64 @@ func TestFileFlagAndVariableSelectTheDefaults(t *testing.T) {
 	}
 }
 
-func TestReloadChangesTheDefaults(t *testing.T) {
+func TestReloadChangesTheKind(t *testing.T) {
 	t.Parallel()
 	s := newBareSite(t)
-	s.configure("")
+	s.configure(kaazingNamespace)
 	s.start("", "-config", "site.xml")
-	s.mustBehave(withDefaults13)
-	s.configure(`kz:defaults="1.4"`)
-	s.expect(0, "", "reload")
-	s.mustBehave(withDefaults14)
+	s.mustBehave(asKaazingFile)
 	s.configure("")
 	s.expect(0, "", "reload")
-	s.mustBehave(withDefaults13)
+	s.mustBehave(asKzfastFile)
+	s.configure(kaazingNamespace)
+	s.expect(0, "", "reload")
+	s.mustBehave(asKaazingFile)
 }
 
-func TestCheckShowsWhatAVersionChanges(t *testing.T) {
+func TestCheckLogAndConfigNameTheKind(t *testing.T) {
 	t.Parallel()
-	s := newBareSite(t)
-	for _, attribute := range []string{"", `kz:defaults="1.3"`, `kz:defaults="1.4"`} {
+	const kaazing = "KAAZING file, so ten options keep that gateway's defaults (docs/reference/kaazing.md#two-kinds-of-file)"
+	for attribute, want := range map[string]string{
+		"": "kzfast file", `kz:defaults="1.3"`: kaazing, kaazingNamespace: kaazing, kaazingNamespace + ` kz:defaults="1.5"`: "kzfast file",
+	} {
+		s := newBareSite(t)
 		s.configure(attribute)
-		file := filepath.Join(t.TempDir(), "site.xml") // in the served directory, it would get a warning
-		if err := os.Rename(filepath.Join(s.dir, "site.xml"), file); err != nil {
-			t.Fatal(err)
+		s.expect(0, "site.xml is a "+want+"\n", "check", "site.xml")
+		if _, log := s.start("", "-config", "site.xml"); !strings.Contains(log, want) {
+			t.Errorf("with %q, the log lacks %q:\n%s", attribute, want, log)
 		}
-		s.expect(0, `site.xml:2:1: service "files": <kz:dotfiles> is hide instead of serve`, "check", "--defaults", "1.4", file)
-		if got, err := s.command("check", file).Output(); err != nil || string(got) != "1 file(s): 0 error(s), 0 warning(s)\n" {
-			t.Errorf("without the flag: %s, %v", got, err)
+		s.expect(0, "site.xml is a "+want+"\n", "config")
+		name, _, _ := strings.Cut(want, ",")
+		s.expect(0, `"kind": "`+name+`"`, "config", "-o", "json")
+	}
+}
+
+// As a KAAZING file, the generated text would pass forged headers on.
+func TestFlagsAlwaysDescribeAKzfastFile(t *testing.T) {
+	t.Parallel()
+	const note = "ignoring defaults 1.3"
+	s := newBareSite(t, "KZFAST_DEFAULTS=1.3")
+	if _, log := s.start("", "run", "--front", s.front, "--behind", s.backend); !strings.Contains(log, note) {
+		t.Errorf("the log lacks %q:\n%s", note, log)
+	}
+	for _, command := range []string{"members", "reload"} {
+		s.expect(0, "", command)
+		if _, got := fetch(t, http.DefaultTransport, s.front, "X-Real-IP", "203.0.113.9"); got != "[true 127.0.0.1 127.0.0.1 ]" {
+			t.Errorf("after %s, the backend sees %s", command, got)
+		}
+	}
+	s.expect(0, note, "new", "-", "--behind", "echo", "--defaults", "1.3")
+	want := testkit.Must(s.command("new", "-", "--behind", s.backend).Output())
+	for _, version := range []string{"1.3", "1.4", "1.5"} {
+		if got := testkit.Must(s.command("new", "-", "--behind", s.backend, "--defaults", version).Output()); string(got) != string(want) {
+			t.Errorf("--defaults %s: got\n%s\nwant\n%s", version, got, want)
 		}
 	}
 }
 
-func TestNewWritesDefaults15OnlyOnRequest(t *testing.T) {
+func TestUnknownKindNamesTheKnownOnes(t *testing.T) {
 	t.Parallel()
-	s := newShell(t)
-	s.expect(0, `kz:defaults="1.4"`, "new", "-", "--behind", "echo")
-	s.expect(0, `kz:defaults="1.5"`, "new", "-", "--behind", "echo", "--defaults", "1.5")
-}
-
-func TestUnknownVersionNamesTheKnownOnes(t *testing.T) {
-	t.Parallel()
-	const known = `"1.4.0" is not a version of the defaults that this release knows; use one of: 1.3, 1.4`
+	const known = `"1.4.0" names no kind of file; remove it, or write 1.5`
 	for _, command := range []string{"new -", "run --behind echo", "check x.xml", "-config x.xml"} {
 		newShell(t).expect(exitUsage, "--defaults: "+known, strings.Fields(command+" --defaults 1.4.0")...)
 	}

@@ -23,12 +23,11 @@ func (s *shell) startEcho(options string) string {
 func TestVariableSetsTheDrainMode(t *testing.T) {
 	testkit.Slow(t)
 	t.Parallel()
-	const gradual, finish = "its sessions are closed after 1m0s", "its clients move or finish" // scripts know the first from 1.3.0
+	const gradual, finish = "its sessions are closed after 1m0s", "its clients move or finish"
 	for _, tt := range []struct{ env, options, want string }{
-		{"", "", gradual},
-		{"KZFAST_DRAIN_MODE=finish", "", finish},
+		{"", "", finish},
 		{"KZFAST_DRAIN_MODE=finish", "<kz:drain.mode>gradual</kz:drain.mode>", gradual},
-		{"KZFAST_DRAIN_MODE=gradual KZFAST_DEFAULTS=1.4", "", gradual},
+		{"KZFAST_DRAIN_MODE=gradual", "", gradual},
 	} {
 		s := newShell(t, strings.Fields(tt.env)...)
 		s.startEcho(tt.options)

@@ -103,12 +103,12 @@ const prepare = "prepare"
 
 const firstSteps = `kzfast is a WebSocket gateway and reverse proxy that clusters for high availability.
 
-  kzfast demo                              run a two-member cluster and watch it fail over
-  kzfast run --defaults 1.5 --behind URI   run a gateway in front of a server, without a file
-  kzfast new --defaults 1.5                generate a configuration
-  kzfast check member.xml                  validate it
-  kzfast -config member.xml                run a gateway (--config works too)
-  kzfast members                           show the status of the cluster
+  kzfast demo                 run a two-member cluster and watch it fail over
+  kzfast run --behind URI     run a gateway in front of a server, without a file
+  kzfast new                  generate a configuration
+  kzfast check member.xml     validate it
+  kzfast -config member.xml   run a gateway (--config works too)
+  kzfast members              show the status of the cluster
 `
 
 const aboutKzfast = firstSteps + `

@@ -26,29 +26,25 @@ give a gateway that runs on this machine.
 Each answer is also a flag. If any of these flags is given, no questions are asked and the
 other answers take their defaults:
 
-  kzfast new --defaults 1.5 --behind mqtt
-  kzfast new --defaults 1.5 --behind tcp://10.0.0.9:7000 --front wss://gw.example.com/ --pages https://www.example.com
-  kzfast new --defaults 1.5 --behind http://10.0.0.7:3000 --behind http://10.0.0.8:3000 --handover resume
-  kzfast new --defaults 1.5 --files dist --behind /api,/ws=http://localhost:3000 --front https://app.example.com/
-  kzfast new --defaults 1.5 --front wss://gw.example.com/ --hosts gw1.example.com,gw2.example.com
-  kzfast new --defaults 1.5 --behind http://10.0.0.9:3000/ --firewall --front https://app.example.com/
+  kzfast new --behind mqtt
+  kzfast new --behind tcp://10.0.0.9:7000 --front wss://gw.example.com/ --pages https://www.example.com
+  kzfast new --behind http://10.0.0.7:3000 --behind http://10.0.0.8:3000 --handover resume
+  kzfast new --files dist --behind /api,/ws=http://localhost:3000 --front https://app.example.com/
+  kzfast new --front wss://gw.example.com/ --hosts gw1.example.com,gw2.example.com
+  kzfast new --behind http://10.0.0.9:3000/ --firewall --front https://app.example.com/
 
 --firewall sets up a reverse tunnel to a backend that the gateway cannot connect to. It
 writes outer.xml (or FILE) for the public gateway, inner.xml for a second gateway next to
 the backend, which connects outwards, and reverse.key for both. At a terminal this is an
 extra question; it is not asked when the answers come from a pipe.
 
---defaults 1.5 selects the recommended defaults. Without it the file has those of 1.4,
-whereas 'kzfast run' uses those of 1.3, so give both commands the flag.
-
-FILE defaults to member.xml; - prints what 'kzfast run' uses with the same --defaults.
-For a complete directory with pages,
+FILE defaults to member.xml; - prints the configuration. For a complete directory with pages,
 users and demos, use 'kzfast init'. To convert a KAAZING Gateway configuration, use
 'kzfast migrate'. To run a gateway from these flags without a file, use 'kzfast run'.`
 
 func newNew() *cobra.Command {
 	var f newFlags
-	var version string
+	var reading configFlags
 	cmd := &cobra.Command{
 		Use:   "new [FILE]",
 		Short: "Generate a configuration, interactively or from flags",
@@ -59,11 +55,12 @@ func newNew() *cobra.Command {
 			if len(args) > 0 {
 				file, f.named = args[0], true
 			}
-			defaults, err := parseDefaults("--defaults", version)
+			kind, err := parseKind("--defaults", reading.defaults)
 			if err != nil {
 				return err
 			}
-			if err := writeDraft(cmd, file, f, defaults); err != nil {
+			printNotes(cmd.ErrOrStderr(), "text", kindNotes(kind))
+			if err := writeDraft(cmd, file, f); err != nil {
 				fmt.Fprintf(cmd.ErrOrStderr(), "kzfast: %v\n", err)
 				return errReported
 			}
@@ -71,8 +68,7 @@ func newNew() *cobra.Command {
 		},
 	}
 	f.add(cmd)
-	// Not the latest version: scripts rely on the meaning of the file, and release 1.4.0 would refuse it.
-	cmd.Flags().StringVar(&version, "defaults", "1.5", "`version` of the defaults that the file relies on; 1.3 writes each option, so that release 1.3.0 can run it")
+	reading.addDefaults(cmd)
 	cmd.Flags().BoolVar(&f.floating, "floating", false, "clients connect to an address that moves between the --hosts, as with keepalived")
 	cmd.MarkFlagsMutuallyExclusive("floating", "firewall")
 	cmd.Flags().BoolVar(&f.force, "force", false, "overwrite an existing configuration")
@@ -80,7 +76,7 @@ func newNew() *cobra.Command {
 }
 
 // writeDraft asks or takes the flags, writes, and says what to do next.
-func writeDraft(cmd *cobra.Command, file string, f newFlags, defaults conf.Kind) error {
+func writeDraft(cmd *cobra.Command, file string, f newFlags) error {
 	if file == standardOutput {
 		file = "-"
 	}
@@ -103,9 +99,7 @@ func writeDraft(cmd *cobra.Command, file string, f newFlags, defaults conf.Kind)
 		return err
 	}
 	asked := !f.firewall && !f.floating && !slices.ContainsFunc(planFlags, func(name string) bool { return name != "firewall" && cmd.Flags().Changed(name) })
-	asRun := file == "-" // which shows what 'kzfast run' uses
-	plan := &setup.Plan{Firewall: f.firewall, Floating: f.floating, Defaults: defaults, Portable: true, KeepForwarded: asRun, Reachable: !asRun}
-	plan.IsForFile = !asRun
+	plan := &setup.Plan{Firewall: f.firewall, Floating: f.floating}
 	var err error
 	if asked {
 		d := newDialog(cmd.InOrStdin(), cmd.ErrOrStderr())
@@ -143,10 +137,7 @@ func writeDraft(cmd *cobra.Command, file string, f newFlags, defaults conf.Kind)
 		_, err := io.WriteString(cmd.OutOrStdout(), text)
 		return err
 	}
-	if err := writeFiles(cmd.OutOrStdout(), file, text, plan, f.force); err != nil {
-		return err
-	}
-	return nil
+	return writeFiles(cmd.OutOrStdout(), file, text, plan, f.force)
 }
 
 // writeFiles writes the text of a plan and all that belongs beside it, and says what to do with them.

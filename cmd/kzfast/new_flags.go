@@ -28,8 +28,8 @@ type newFlags struct {
 var (
 	// basicFlags are the flags that make 'kzfast run' generate a configuration instead of reading a file.
 	basicFlags = []string{"behind", "files", "firewall", "front", "certificate", "pages", "hosts", "handover", "grace", "sticky", "trusted-proxies", "no-redirect"}
-	// extraFlags are newer than 1.3.0. Their environment variables never select a generated configuration, because an
-	// existing file may use the same names as parameters. New flags belong here.
+	// extraFlags refine it. Their environment variables never select a generated configuration, because a file may use
+	// the same names as parameters. New flags belong here.
 	extraFlags = []string{
 		"probe-listen", "access-log", "access-log-format", "health-check", "compression", "acme-directory", "acme-email", "acme-ca-file",
 		"grace-credentials", "pages-methods", "location-paths", "dns-retention", "forward-auth", "forward-auth-path", "forward-auth-headers",
@@ -60,11 +60,11 @@ func (f *newFlags) add(cmd *cobra.Command) {
 	p.StringVar(&f.accessLogFormat, "access-log-format", "", "`format` of the access log: text or json")
 	p.StringVar(&f.healthCheck, "health-check", "", "send clients to the backends that respond with 2xx at this `path`, such as /health; for gRPC, grpc.health.v1")
 	p.BoolVar(&f.compression, "compression", false, "compress the responses of HTTP backends with zstd or gzip")
-	p.StringArrayVar(&f.credentials, "grace-credentials", nil, "`credentials` that a client must repeat to resume: any, auto, none, or a list such as cookie:sid,header:Authorization (default auto)")
+	p.StringArrayVar(&f.credentials, "grace-credentials", nil, "`credentials` that a client must repeat to resume: any, auto, none, or a list such as cookie:sid,header:Authorization (default any)")
 	p.StringArrayVar(&f.pageMethods, "pages-methods", nil, "`methods` that the origins of --pages may use, such as GET,POST (default: all)")
 	p.StringVar(&f.locationPaths, "location-paths", "", "`mode` for an ambiguous redirect of an HTTP backend: back-end adds the stripped prefix, public does not, auto decides by the request")
 	p.StringVar(&f.dnsRetention, "dns-retention", "", "keep sticky clients on an address that partial DNS answers omit for this `duration`, from 0 to 10m (default 10m)")
-	p.StringVar(&f.conventions, "kaazing-conventions", "", "`mode` for the paths, query parameters and headers of KAAZING Gateway's clients: on interprets them, off forwards them untouched (default on)")
+	p.StringVar(&f.conventions, "kaazing-conventions", "", "`mode` for the paths, query parameters and headers of KAAZING Gateway's clients: on interprets them, off forwards them untouched (default: off for HTTP backends)")
 	p.StringVar(&f.forwardAuth, "forward-auth", "", "single sign-on: admit only the requests for which the server at this `URL` responds with 2xx, such as http://127.0.0.1:4180/")
 	p.StringVar(&f.forwardAuthPath, "forward-auth-path", "", "`path` that goes to that server unchecked, for its login pages, such as /oauth2/")
 	p.StringArrayVar(&f.forwardAuthHeaders, "forward-auth-headers", nil, "`headers` to copy from that server's response to the backend's request, such as Remote-User,Remote-Groups")

@@ -3,8 +3,6 @@
 package main
 
 import (
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -23,7 +21,7 @@ func TestStickyCookieFlag(t *testing.T) {
 		"--behind /a=http://a:1,/b=ws://b:1":                 {"route round-robin", "route-2 least-connections"},
 		"--behind http://a:1 --front :81 --front ws://h:82/": {"route round-robin"},
 	} {
-		text := testkit.Must(testkit.Must(planFromFlags(conf.KzfastFile, flags+" --sticky-cookie route")).Text())
+		text := testkit.Must(testkit.Must(planFromFlags(flags + " --sticky-cookie route")).Text())
 		cfg, faults := conf.Parse("member.xml", []byte(text), conf.Options{})
 		if len(faults) > 0 {
 			t.Fatalf("%s: %s\n%s", flags, faults, text)
@@ -40,30 +38,21 @@ func TestStickyCookieFlag(t *testing.T) {
 		"--behind echo --sticky-cookie route":     "--sticky-cookie: it needs",
 		"--behind http://a --sticky-cookie a=b;c": "write only the cookie's name",
 	} {
-		if _, err := planFromFlags(conf.KzfastFile, flags); err == nil || !strings.Contains(err.Error(), want) {
+		if _, err := planFromFlags(flags); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: got %v, want %q", flags, err, want)
 		}
 	}
 }
 
-// 'kzfast run --sticky' keeps its behavior, and 'kzfast new -' shows that.
 func TestNewToleratesFailedChecksOfStickyServices(t *testing.T) {
 	t.Parallel()
 	for flags, want := range map[string]bool{
-		"FILE --health-check /up --sticky":                true,
-		"FILE --health-check /up --sticky-cookie route":   true,
-		"- --health-check /up --sticky-cookie route":      true,
-		"- --health-check /up --sticky":                   false,
-		"FILE --health-check /up --sticky --defaults 1.3": false,
-		"FILE --health-check /up":                         false,
-		"FILE --sticky":                                   false,
+		"--health-check /up --sticky":              true,
+		"--health-check /up --sticky-cookie route": true,
+		"--health-check /up":                       false,
+		"--sticky":                                 false,
 	} {
-		file := filepath.Join(t.TempDir(), "member.xml")
-		line := "new --behind http://a:1,http://b:1 " + strings.Replace(flags, "FILE", file, 1)
-		text := testkit.Must(newShell(t).command(strings.Fields(line)...).Output())
-		if strings.HasPrefix(flags, "FILE") {
-			text = testkit.Must(os.ReadFile(file))
-		}
+		text := []byte(testkit.Must(testkit.Must(planFromFlags("--behind http://a:1,http://b:1 " + flags)).Text()))
 		if _, faults := conf.Parse("member.xml", text, conf.Options{}); len(faults) > 0 {
 			t.Errorf("%s: %s", flags, faults)
 		}

@@ -54,7 +54,6 @@ func newGuardedSite(t *testing.T, env ...string) *guardedSite {
 	s.write("users.xml", "<jaas-config><user><name>joe</name><password>pw</password></user></jaas-config>")
 	s.write("www/private/q 1/report.txt", "secret")
 	s.write("repo/.env", "secret")
-	s.write("deep/app/.aws/credentials", "secret")
 	return s
 }
 
@@ -185,10 +184,7 @@ func TestNotesNameAURLThatGetsThrough(t *testing.T) {
 		{"nested directories", []string{directoryXML(web+"/files/", "www", ""), directoryXML(web+"/private/", "www/private", needsRealm)}, web + "/files/private/q%201/report.txt", web + "/private/q%201/report.txt"},
 		{"nested directories at nested paths", []string{directoryXML(web+"/", "www", ""), directoryXML(web+"/private/", "www/private", needsRealm)}, "", web + "/private/q%201/report.txt"},
 
-		{"dotfile", []string{directoryXML(web+"/", "repo", "")}, web + "/.env", web + "/missing"},
-		{"dotfile further down", []string{directoryXML(web+"/s/", "deep", "")}, web + "/s/app/.aws/credentials", web + "/missing"},
-		{"hidden dotfile", []string{strings.Replace(directoryXML(web+"/", "repo", ""), "</directory>", "</directory><kz:dotfiles>hide</kz:dotfiles>", 1)}, "", web + "/.env"},
-		{"dotfile behind a 403", []string{directoryXML(web+"/", "repo", ""), forbiddenXML(web + "/.env")}, "", web + "/.env"},
+		{"dotfile", []string{directoryXML(web+"/", "repo", "")}, "", web + "/.env"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
@@ -276,7 +272,7 @@ func TestNotesLeaveTheOutputOfCheckAlone(t *testing.T) {
 	var notes strings.Builder
 	cmd := s.command("check", "--strict", "--resolve", "site.xml")
 	cmd.Stderr = &notes
-	if out, err := cmd.Output(); err != nil || string(out) != "1 file(s): 0 error(s), 0 warning(s)\n" || strings.Count(notes.String(), "note: ") != 3 {
+	if out, err := cmd.Output(); err != nil || string(out) != "1 file(s): 0 error(s), 0 warning(s)\n" || strings.Count(notes.String(), "note: ") != 1 {
 		t.Errorf("got %q and the notes %q, %v", out, &notes, err)
 	}
 }

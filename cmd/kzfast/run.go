@@ -21,7 +21,13 @@ type configFlags struct {
 func (f *configFlags) add(cmd *cobra.Command) {
 	cmd.Flags().StringArrayVarP(&f.defines, "define", "D", nil, "set a configuration parameter as `name=value`; repeatable")
 	cmd.Flags().BoolVar(&f.strict, "strict", false, "treat unsupported service types as errors instead of warnings")
-	cmd.Flags().StringVar(&f.defaults, "defaults", "", "`version` of the defaults, such as 1.5, unless the file names one; also "+variableOf("defaults"))
+	f.addDefaults(cmd)
+}
+
+// addDefaults registers --defaults, which chooses the kind of a file. It is hidden, because a file's namespace does that.
+func (f *configFlags) addDefaults(cmd *cobra.Command) {
+	cmd.Flags().StringVar(&f.defaults, "defaults", "", "")
+	_ = cmd.Flags().MarkHidden("defaults") // It fails only for an unknown flag.
 }
 
 // featureGate begins what switched KAAZING Gateway's features on and does
@@ -43,22 +49,26 @@ func (f *configFlags) options() (conf.Options, error) {
 		}
 		o.Define[name] = value
 	}
-	var err error
-	if f.defaults != "" {
-		o.Kind, err = parseDefaults("--defaults", f.defaults)
-	} else if text := strings.TrimSpace(os.Getenv(variableOf("defaults"))); text != "" {
-		o.Kind, err = parseDefaults(variableOf("defaults"), text)
+	source, text := "--defaults", f.defaults
+	if text == "" {
+		source = variableOf("defaults")
+		text = strings.TrimSpace(os.Getenv(source))
 	}
+	var err error
+	o.Kind, err = parseKind(source, text)
 	return o, err
 }
 
-// parseDefaults reads the version in a flag or a variable.
-func parseDefaults(source, text string) (conf.Kind, error) {
-	v, err := conf.ParseKind(text)
+// parseKind reads the value of a flag or a variable. An empty one lets the file decide.
+func parseKind(source, text string) (conf.Kind, error) {
+	if text == "" {
+		return 0, nil
+	}
+	kind, err := conf.ParseKind(text)
 	if err != nil {
 		return 0, fmt.Errorf("%s: %w", source, err)
 	}
-	return v, nil
+	return kind, nil
 }
 
 // runFlags say how to run a gateway.

@@ -17,10 +17,10 @@ import (
 
 const aboutRun = `Run a gateway in the foreground, from a configuration file or from the flags of 'kzfast new':
 
-  kzfast run --defaults 1.5 --behind http://localhost:3000
-  kzfast run --defaults 1.5 --behind http://localhost:3000 --front https://app.example.com/
-  kzfast run --defaults 1.5 --behind http://app1:3000 --behind http://app2:3000 --front :8080
-  kzfast run --defaults 1.5 --files dist --behind /api,/ws=http://localhost:3000 --front https://app.example.com/
+  kzfast run --behind http://localhost:3000
+  kzfast run --behind http://localhost:3000 --front https://app.example.com/
+  kzfast run --behind http://app1:3000 --behind http://app2:3000 --front :8080
+  kzfast run --files dist --behind /api,/ws=http://localhost:3000 --front https://app.example.com/
   kzfast run --config member.xml
 
 An http:// backend gets all requests and WebSockets. Several backends are balanced; --sticky
@@ -32,16 +32,13 @@ as a starting point for further settings.
 with paths in front, /api,/ws=URI, gets only those and their subpaths. They reach it
 unchanged, unless the URI has a path of its own: /api=http://localhost:3000/ strips /api.
 
---defaults 1.5 selects the recommended defaults; give 'kzfast new' the same flag. Without it,
-flags and files mean what they meant in release 1.3.0.
-
 With TLS on port 443, port 80 redirects there, unless you add --no-redirect.
 
 Each flag but -D can also come from the environment: KZFAST_BEHIND (separate several with
 commas), KZFAST_FRONT, KZFAST_DATA_DIR, KZFAST_CONFIG and so on. The command line wins.
 These make a member of a cluster, with a key from 'kzfast keys':
 
-  KZFAST_DEFAULTS=1.5  KZFAST_FRONT=:8080  KZFAST_HOSTS=members.example.com  KZFAST_CLUSTER_KEY=KEY
+  KZFAST_FRONT=:8080  KZFAST_HOSTS=members.example.com  KZFAST_CLUSTER_KEY=KEY
 
 And these let an orchestrator probe it, scrape its metrics and collect its access log:
 
@@ -77,10 +74,11 @@ func newRun() *cobra.Command {
 			case described >= 0 && f.config != "":
 				return fmt.Errorf("--config and --%s exclude each other, also as %s and %s; use a file or flags", planFlags[described], variableOf("config"), variableOf(planFlags[described]))
 			case described >= 0:
+				plan.kind, o.Kind = o.Kind, conf.KzfastFile
 				f.generate = func(o *conf.Options) (string, error) { return generate(cmd, f, &plan, o) }
 				return runGateway(cmd, f, o)
 			case cmp.Or(f.config, o.DefaultFile()) == "":
-				return errors.New("run needs a backend or a file, as in 'kzfast run --defaults 1.5 --behind http://localhost:3000' or 'kzfast run --config member.xml'")
+				return errors.New("run needs a backend or a file, as in 'kzfast run --behind http://localhost:3000' or 'kzfast run --config member.xml'")
 			}
 			f.config = cmp.Or(f.config, o.DefaultFile())
 			return runGateway(cmd, f, o)
@@ -105,7 +103,7 @@ func generate(cmd *cobra.Command, f runFlags, plan *filelessFlags, o *conf.Optio
 	if err != nil {
 		return "", &cli.Failure{Status: exitFailed, Text: err.Error()}
 	}
-	printNotes(notes, f.log, plan.notes)
+	printNotes(notes, f.log, append(kindNotes(plan.kind), plan.notes...))
 	if !cmd.Flags().Changed("behind") && !cmd.Flags().Changed("files") && f.log != "json" {
 		_, _ = fmt.Fprintf(notes, "kzfast: neither --behind nor %s names a backend, so the gateway only echoes WebSocket messages\n", variableOf("behind"))
 	}

@@ -57,9 +57,9 @@ func TestContainerIsOperatedFromTheEnvironment(t *testing.T) {
 }
 
 // planFromFlags returns what a command line of run or new describes.
-func planFromFlags(defaults conf.Kind, line string) (*setup.Plan, error) {
+func planFromFlags(line string) (*setup.Plan, error) {
 	var f newFlags
-	cmd, p := new(cobra.Command), &setup.Plan{Defaults: defaults}
+	cmd, p := new(cobra.Command), new(setup.Plan)
 	f.add(cmd)
 	if err := cmd.ParseFlags(strings.Fields(line)); err != nil {
 		return nil, err
@@ -75,25 +75,23 @@ func TestContainerFlagsReachTheConfigurationAsText(t *testing.T) {
 	if err != nil || os.WriteFile(caFile, root, 0o600) != nil {
 		t.Fatal("no CA file", err)
 	}
-	for _, defaults := range []conf.Kind{0, conf.KzfastFile} {
-		p, err := planFromFlags(defaults, "--front https://gw.test/ --behind http://127.0.0.1:3000,/mq=mqtt --compression --probe-listen :9001 --health-check /up?"+odd+
-			" --access-log "+logFile+" --access-log-format JSON --acme-directory https://ca.test/"+odd+" --acme-email a&${b}@example.com --acme-ca-file "+caFile)
-		if err != nil {
-			t.Fatal(err)
-		}
-		text, _ := p.Text()
-		cfg, faults := conf.Parse("member.xml", []byte(text), conf.Options{})
-		if len(faults) > 0 {
-			t.Fatalf("%s\n%s", faults, text)
-		}
-		g := cfg.Gateway
-		if g.AccessLog != logFile || !g.AccessLogJSON || g.Operators.Probe.Port != 9001 || !g.Operators.Metrics || cfg.Services[0].HTTPProxy.Upstream.Probe != "/up?"+odd {
-			t.Errorf("%+v from\n%s", g, text)
-		}
-		o, faults := check.Obtaining(cfg)
-		if len(faults) > 0 || o.Directory != "https://ca.test/"+odd || o.Email != "a&${b}@example.com" || o.Roots == nil || len(o.Hosts) != 1 {
-			t.Errorf("%+v, %s from\n%s", o, faults, text)
-		}
+	p, err := planFromFlags("--front https://gw.test/ --behind http://127.0.0.1:3000,/mq=mqtt --compression --probe-listen :9001 --health-check /up?" + odd +
+		" --access-log " + logFile + " --access-log-format JSON --acme-directory https://ca.test/" + odd + " --acme-email a&${b}@example.com --acme-ca-file " + caFile)
+	if err != nil {
+		t.Fatal(err)
+	}
+	text, _ := p.Text()
+	cfg, faults := conf.Parse("member.xml", []byte(text), conf.Options{})
+	if len(faults) > 0 {
+		t.Fatalf("%s\n%s", faults, text)
+	}
+	g := cfg.Gateway
+	if g.AccessLog != logFile || !g.AccessLogJSON || g.Operators.Probe.Port != 9001 || !g.Operators.Metrics || cfg.Services[0].HTTPProxy.Upstream.Probe != "/up?"+odd {
+		t.Errorf("%+v from\n%s", g, text)
+	}
+	o, faults := check.Obtaining(cfg)
+	if len(faults) > 0 || o.Directory != "https://ca.test/"+odd || o.Email != "a&${b}@example.com" || o.Roots == nil || len(o.Hosts) != 1 {
+		t.Errorf("%+v, %s from\n%s", o, faults, text)
 	}
 }
 
@@ -119,20 +117,20 @@ func TestContainerFlagsThatDoNotFit(t *testing.T) {
 		"--acme-email a@example.com --front :8080":            "no front uses TLS",
 		"--acme-email a@example.com --front gw.test":          "no certificate for gw.test",
 	} {
-		if _, err := planFromFlags(0, line); err == nil || !strings.Contains(err.Error(), want) {
+		if _, err := planFromFlags(line); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: got %v, want %q", line, err, want)
 		}
 	}
 }
 
-// Under release 1.3.0, a file could take such a variable as its own parameter.
+// A file may take such a variable as its own parameter.
 func TestContainerVariablesDoNotDisplaceAFile(t *testing.T) {
 	t.Parallel()
 	for _, file := range []string{"KZFAST_CONFIG=site.xml", "GATEWAY_OPTS=-DGATEWAY_CONFIG=site.xml"} {
 		s := newBareSite(t, file, "KZFAST_ACCESS_LOG=stdout", "KZFAST_COMPRESSION=gzip")
 		s.configure("")
 		s.start("", "run")
-		s.mustBehave(withDefaults13)
+		s.mustBehave(asKzfastFile)
 	}
 	newShell(t, "KZFAST_CONFIG=site.xml").expect(exitUsage, "exclude each other", "run", "--compression")
 }
@@ -143,7 +141,7 @@ func TestEmptyACMECAFileAsksOnlyForPEM(t *testing.T) {
 	if err := os.WriteFile(file, nil, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := planFromFlags(0, "--acme-ca-file "+file); err == nil || !strings.Contains(err.Error(), "contains no certificate; name a PEM file") {
+	if _, err := planFromFlags("--acme-ca-file " + file); err == nil || !strings.Contains(err.Error(), "contains no certificate; name a PEM file") {
 		t.Errorf("got %v", err)
 	}
 }

@@ -20,7 +20,8 @@ import (
 type filelessFlags struct {
 	newFlags
 	dataDir, member string
-	notes           []string // notes are messages for the user, which configure sets.
+	kind            conf.Kind // kind is what --defaults asks for in vain.
+	notes           []string  // notes are messages for the user, which configure sets.
 }
 
 func (f *filelessFlags) add(cmd *cobra.Command) {
@@ -47,9 +48,7 @@ func (f *filelessFlags) configure(o *conf.Options, notes io.Writer) (name string
 	if f.firewall {
 		return "", errors.New("--firewall needs two gateways that share a key; write their files with 'kzfast new --firewall', and run each with --config")
 	}
-	// Keep the forwarding headers, because commands that predate --trusted-proxies may run behind a proxy that sets
-	// X-Real-IP or X-Forwarded-Prefix.
-	p := &setup.Plan{Wildcard: true, KeepForwarded: true, Defaults: o.Kind, KeyInEnvironment: conf.ClusterKeyText() != ""}
+	p := &setup.Plan{Wildcard: true, KeyInEnvironment: conf.ClusterKeyText() != ""}
 	if f.notes, err = f.completeRepeated(p); err != nil {
 		return "", err
 	}
@@ -76,7 +75,7 @@ func (f *filelessFlags) configure(o *conf.Options, notes io.Writer) (name string
 		}
 	}
 	text, err := p.Text()
-	o.Text, o.TrustPages, o.FilelessVariables = []byte(text), p.PageMethods() == "", nil
+	o.Text, o.FilelessVariables = []byte(text), nil
 	return fmt.Sprintf("flags-%s-%s", cmp.Or(member, strings.Replace(p.Host(), "*", "_", 1)), p.Port()), err
 }
 

@@ -12,41 +12,39 @@ import (
 func TestForwardAuthFlagProtectsAllButTheLoginPages(t *testing.T) {
 	t.Parallel()
 	const auth = " --forward-auth http://sso:4180/verify?a=1&b=2 --forward-auth-headers Remote-User --forward-auth-headers Remote-Email"
-	for _, version := range []conf.Kind{conf.KaazingFile, conf.KzfastFile} {
-		for _, flags := range []string{
-			"--behind echo",
-			"--behind http://a:1/ --grace 1m --health-check /health --forward-auth-path /oauth2/",
-			"--files . --behind /api=http://sso:4180,/ws=ws://b:1 --forward-auth-path /oauth2",
-			"--behind mqtt --front ws://gw.example.com/ --hosts 10.0.0.1,10.0.0.2 --forward-auth-path /oauth2/",
-		} {
-			p, err := planFromFlags(version, flags+auth)
-			if err != nil {
-				t.Fatalf("%s: %v", flags, err)
+	for _, flags := range []string{
+		"--behind echo",
+		"--behind http://a:1/ --grace 1m --health-check /health --forward-auth-path /oauth2/",
+		"--files . --behind /api=http://sso:4180,/ws=ws://b:1 --forward-auth-path /oauth2",
+		"--behind mqtt --front ws://gw.example.com/ --hosts 10.0.0.1,10.0.0.2 --forward-auth-path /oauth2/",
+	} {
+		p, err := planFromFlags(flags + auth)
+		if err != nil {
+			t.Fatalf("%s: %v", flags, err)
+		}
+		text, err := p.Text()
+		if err != nil {
+			t.Fatal(err)
+		}
+		logins := 0
+		for _, service := range strings.Split(text, "<service>")[1:] {
+			isLogin := strings.Contains(service, "<connect>http://sso:4180/oauth2")
+			isChecked := strings.Contains(service, ">http://sso:4180/verify?a=1&amp;b=2<") && strings.Contains(service, ">Remote-User,Remote-Email<")
+			if isLogin {
+				logins++
 			}
-			text, err := p.Text()
-			if err != nil {
-				t.Fatal(err)
+			if isChecked == (isLogin || strings.Contains(service, "<type>balancer<")) {
+				t.Errorf("%s: checked is %v for%s", flags, isChecked, service)
 			}
-			logins := 0
-			for _, service := range strings.Split(text, "<service>")[1:] {
-				isLogin := strings.Contains(service, "<connect>http://sso:4180/oauth2")
-				isChecked := strings.Contains(service, ">http://sso:4180/verify?a=1&amp;b=2<") && strings.Contains(service, ">Remote-User,Remote-Email<")
-				if isLogin {
-					logins++
-				}
-				if isChecked == (isLogin || strings.Contains(service, "<type>balancer<")) {
-					t.Errorf("%s: checked is %v for%s", flags, isChecked, service)
-				}
-			}
-			if want := strings.Count(flags, "--forward-auth-path"); logins != want {
-				t.Errorf("%s: %d services for login pages, want %d", flags, logins, want)
-			}
-			if strings.Contains(flags, "--hosts") { // that file needs a key and parameters
-				continue
-			}
-			if _, faults := conf.Parse("member.xml", []byte(text), conf.Options{}); len(faults) > 0 {
-				t.Errorf("%s: %s", flags, faults)
-			}
+		}
+		if want := strings.Count(flags, "--forward-auth-path"); logins != want {
+			t.Errorf("%s: %d services for login pages, want %d", flags, logins, want)
+		}
+		if strings.Contains(flags, "--hosts") { // that file needs a key and parameters
+			continue
+		}
+		if _, faults := conf.Parse("member.xml", []byte(text), conf.Options{}); len(faults) > 0 {
+			t.Errorf("%s: %s", flags, faults)
 		}
 	}
 }
@@ -61,7 +59,7 @@ func TestForwardAuthFlagsThatDoNotFit(t *testing.T) {
 		"--forward-auth http://sso --forward-auth-headers X-*":                             "is not a header name",
 		"--forward-auth http://sso --forward-auth-path /oauth2/ --behind /oauth2=http://a": "has a backend already",
 	} {
-		if _, err := planFromFlags(conf.KzfastFile, line); err == nil || !strings.Contains(err.Error(), want) {
+		if _, err := planFromFlags(line); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: got %v, want %q", line, err, want)
 		}
 	}
@@ -81,7 +79,7 @@ func TestFlagsWithoutABackendToApplyToAreRefused(t *testing.T) {
 		"--behind grpc://a:1 --compression":                     "only HTTP responses",
 		"--behind grpc://a:1 --grace 1m":                        "gRPC calls cannot be resumed",
 	} {
-		if _, err := planFromFlags(conf.KzfastFile, line); err == nil || !strings.Contains(err.Error(), want) {
+		if _, err := planFromFlags(line); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: got %v, want %q", line, err, want)
 		}
 	}
@@ -96,7 +94,7 @@ func TestForwardAuthPathIsAbsolute(t *testing.T) {
 			"http://one:81/a/", "http://one:81/b/", "http://two:81/b/", "http://one:81/oauth2/", "http://two:81/oauth2/",
 		},
 	} {
-		p, err := planFromFlags(conf.KzfastFile, flags+" --forward-auth http://sso:4180/ --forward-auth-path /oauth2/")
+		p, err := planFromFlags(flags + " --forward-auth http://sso:4180/ --forward-auth-path /oauth2/")
 		if err != nil {
 			t.Fatalf("%s: %v", flags, err)
 		}

@@ -10,36 +10,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/kzfast/kzfast/conf"
 	"github.com/kzfast/kzfast/internal/testutil/freeport"
 )
-
-func TestRunReplacesRealIPWithNewDefaults(t *testing.T) {
-	t.Parallel()
-	for flag, want := range map[string]string{"": "203.0.113.9", "--defaults 1.4": "127.0.0.1"} {
-		s := runNamedSite(t, "--behind BACKEND "+flag)
-		if _, got := fetch(t, http.DefaultTransport, "http://127.0.0.1:"+s.port, "X-Real-IP", "203.0.113.9"); !strings.HasSuffix(got, want+" ]") {
-			t.Errorf("with %q the backend sees %s, want %s", flag, got, want)
-		}
-	}
-}
-
-func TestNewPrintsWhatRunUses(t *testing.T) {
-	t.Parallel()
-	const behind = "/api=http://127.0.0.1:3000/"
-	s := newShell(t)
-	for _, version := range []conf.Kind{conf.KaazingFile, conf.KzfastFile} {
-		f, o := filelessFlags{newFlags: newFlags{behind: []string{behind}}}, conf.Options{Kind: version}
-		if _, err := f.configure(&o, io.Discard); err != nil {
-			t.Fatal(err)
-		}
-		got, err := s.command("new", "-", "--behind", behind, "--defaults", version.String()).Output()
-		if err != nil || !bytes.Equal(got, o.Text) {
-			t.Errorf("%v: new prints\n%s\nand run uses\n%s", err, got, o.Text)
-		}
-	}
-	s.expect(0, "only with --defaults 1.4", "new", "-", "--behind", behind)
-}
 
 func TestRedirectsDoNotNameTheBackend(t *testing.T) {
 	t.Parallel()

@@ -5,6 +5,7 @@ import (
 	"io"
 	"log/slog"
 
+	"github.com/kzfast/kzfast/conf"
 	"github.com/kzfast/kzfast/internal/command/setup"
 )
 
@@ -15,6 +16,15 @@ func port80Notes(p *setup.Plan) []string {
 		return nil
 	}
 	return []string{"taking port 80 to redirect it to TLS; add --no-redirect if another program needs that port, such as certbot --standalone"}
+}
+
+// kindNotes returns a warning if the user asks for a KAAZING file, which flags never generate: it would drop the
+// clients' cookies and believe their forwarding headers.
+func kindNotes(kind conf.Kind) []string {
+	if kind != conf.KaazingFile {
+		return nil
+	}
+	return []string{"ignoring defaults 1.3, because flags always describe a kzfast file; remove --defaults or " + variableOf("defaults")}
 }
 
 // printNotes writes messages for the user before logging is set up. It formats them so that they do not corrupt a log

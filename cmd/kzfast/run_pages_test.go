@@ -90,20 +90,18 @@ func TestOwnWebSocketNeedsATrustedProxysTLS(t *testing.T) {
 func TestPagesMayUseEveryMethodAndHeader(t *testing.T) {
 	t.Parallel()
 	const friend = "https://friend.test"
-	for _, version := range []string{"", " --defaults 1.4"} {
-		s := runNamedSite(t, "--behind BACKEND --pages "+friend+",https://"+siteHost+version)
-		for _, method := range []string{"HEAD", "PUT", "PATCH", "DELETE", "PROPFIND"} {
-			s.mustGet(200, method, "/x", "https://"+siteHost)
-			s.mustGet(200, method, "/x", friend)
-			s.mustGet(403, method, "/x", "https://other.test")
-			preflight := []string{"Access-Control-Request-Method", method, "Access-Control-Request-Headers", "x-api-key, x-origin,x-original-id"}
-			h := s.mustGet(200, "OPTIONS", "/x", friend, preflight...)
-			if h.Get("Access-Control-Allow-Methods") != "*,"+method || !slices.Contains(h["Access-Control-Allow-Headers"], "*,x-api-key,x-original-id") {
-				t.Errorf("preflight for %s: %v", method, h)
-			}
-			if h := s.mustGet(200, "OPTIONS", "/x", "https://other.test", preflight...); h.Get("Access-Control-Allow-Origin") != "" {
-				t.Errorf("preflight of another origin: %v", h)
-			}
+	s := runNamedSite(t, "--behind BACKEND --pages "+friend+",https://"+siteHost)
+	for _, method := range []string{"HEAD", "PUT", "PATCH", "DELETE", "PROPFIND"} {
+		s.mustGet(200, method, "/x", "https://"+siteHost)
+		s.mustGet(200, method, "/x", friend)
+		s.mustGet(403, method, "/x", "https://other.test")
+		preflight := []string{"Access-Control-Request-Method", method, "Access-Control-Request-Headers", "x-api-key, x-origin,x-original-id"}
+		h := s.mustGet(200, "OPTIONS", "/x", friend, preflight...)
+		if h.Get("Access-Control-Allow-Methods") != "*,"+method || !slices.Contains(h["Access-Control-Allow-Headers"], "*,x-api-key,x-original-id") {
+			t.Errorf("preflight for %s: %v", method, h)
+		}
+		if h := s.mustGet(200, "OPTIONS", "/x", "https://other.test", preflight...); h.Get("Access-Control-Allow-Origin") != "" {
+			t.Errorf("preflight of another origin: %v", h)
 		}
 	}
 }

@@ -99,8 +99,8 @@ func TestGatewayWithoutAFileIsReloadedUpgradedAndStopped(t *testing.T) {
 				args = []string{"-config", "/dev/stdin"}
 			}
 			p, log := s.start(stdin, args...)
-			if got, want := timestamp.MatchString(log), way == "environment"; got != want {
-				t.Errorf("timestamps: %v, want %v:\n%s", got, want, log)
+			if !timestamp.MatchString(log) {
+				t.Errorf("the log has no timestamps:\n%s", log)
 			}
 			c, err := client.Dial(t.Context(), uri, client.Options{AnswerTimeout: testkit.Patience, HandshakeTimeout: testkit.Patience})
 			if err != nil {
@@ -318,13 +318,13 @@ func TestManualListsEveryVariableOfRun(t *testing.T) {
 	page := contentOf(t, "../../docs/reference/command-line.md")
 	newRun().Flags().VisitAll(func(f *pflag.Flag) {
 		row := "| `--" + f.Name + "` | `" + variableOf(f.Name) + "` |"
-		if f.Name != "define" && f.Name != rehearsalFlag && !strings.Contains(page, row) {
+		if f.Name != "define" && f.Name != rehearsalFlag && f.Name != "defaults" && !strings.Contains(page, row) {
 			t.Errorf("the manual lacks the row %s", row)
 		}
 	})
 }
 
-// Without --trusted-proxies, run takes a peer on this machine for a proxy. A file of new does not.
+// Only --trusted-proxies makes a peer a proxy, even one on this machine.
 func TestBackendsGetTheClientsAddressAndThePrefix(t *testing.T) {
 	testkit.Slow(t)
 	t.Parallel()
@@ -337,9 +337,9 @@ func TestBackendsGetTheClientsAddressAndThePrefix(t *testing.T) {
 	handshake := []string{"Connection", "Upgrade", "Upgrade", "websocket", "Sec-WebSocket-Version", "13", "Sec-WebSocket-Key", "dGhlIHNhbXBsZSBub25jZQ=="}
 	for line, want := range map[string]string{
 		"new":                             "/x 127.0.0.1 /app",
-		"run":                             "/x 192.0.2.1 /outer",
+		"run":                             "/x 127.0.0.1 /app",
 		"run --trusted-proxies 192.0.2.9": "/x 127.0.0.1 /app",
-		"run --defaults 1.4":              "/x 127.0.0.1 /app",
+		"run --trusted-proxies 127.0.0.1": "/x 192.0.2.2 /app",
 	} {
 		for _, backend := range []string{b.URL, strings.Replace(b.URL, "http", "ws", 1)} {
 			s, front := newShell(t), "http://"+freeport.At(t, "127.0.0.1")+"/app"

@@ -18,13 +18,11 @@ import (
 func TestPagesMethodsLimitsOtherOrigins(t *testing.T) {
 	t.Parallel()
 	const friend = "https://friend.test"
-	for _, version := range []string{"1.3", "1.4"} {
-		s := runNamedSite(t, "--files . --behind /api=BACKEND --pages "+friend+" --pages-methods get --pages-methods POST --defaults "+version)
-		s.mustGet(200, "GET", "/index.html", friend)
-		s.mustGet(200, "POST", "/api/x", friend)
-		s.mustGet(403, "DELETE", "/api/x", friend)
-		s.mustGet(403, "HEAD", "/index.html", friend)
-	}
+	s := runNamedSite(t, "--files . --behind /api=BACKEND --pages "+friend+" --pages-methods get --pages-methods POST")
+	s.mustGet(200, "GET", "/index.html", friend)
+	s.mustGet(200, "POST", "/api/x", friend)
+	s.mustGet(403, "DELETE", "/api/x", friend)
+	s.mustGet(403, "HEAD", "/index.html", friend)
 }
 
 func TestLocationPathsChoosesThePrefixOfARedirect(t *testing.T) {
@@ -55,12 +53,12 @@ func TestGraceCredentialsChoosesWhatAReturnRepeats(t *testing.T) {
 		t.Cleanup(backend.Close)
 		front := "http://" + freeport.At(t, "127.0.0.1")
 		newShell(t, "KZFAST_GRACE_CREDENTIALS="+credentials).start("", "run", "--front", front, "--behind", backend.URL, "--grace", "10m")
-		_, events := fetch(t, http.DefaultTransport, front, "Cookie", "id=1; session=old")
+		_, events := fetch(t, http.DefaultTransport, front, "Accept", "text/event-stream", "Cookie", "id=1; session=old")
 		id := ""
 		for lines := bufio.NewScanner(strings.NewReader(events)); !strings.HasPrefix(id, "id: ") && lines.Scan(); {
 			id = lines.Text()
 		}
-		fetch(t, http.DefaultTransport, front, "Cookie", "id=1; session=new", "Last-Event-ID", strings.TrimPrefix(id, "id: "))
+		fetch(t, http.DefaultTransport, front, "Accept", "text/event-stream", "Cookie", "id=1; session=new", "Last-Event-ID", strings.TrimPrefix(id, "id: "))
 		if got := requests.Load(); got != wantRequests {
 			t.Errorf("with %q, the backend gets %d requests, want %d", credentials, got, wantRequests)
 		}
@@ -70,22 +68,20 @@ func TestGraceCredentialsChoosesWhatAReturnRepeats(t *testing.T) {
 func TestUpgradeFlagsReachEveryServiceThatTheyConcern(t *testing.T) {
 	t.Parallel()
 	const flags = "--behind /a/=http://a:1/,/b=ws://b:1 --sticky --dns-retention 30s --grace 1m --grace-credentials query:t --location-paths public"
-	for _, version := range []conf.Kind{conf.KaazingFile, conf.KzfastFile} {
-		text, err := newShell(t).command(strings.Fields("new - --defaults " + version.String() + " " + flags)...).Output()
-		cfg, faults := conf.Parse("member.xml", text, conf.Options{})
-		if err != nil || len(faults) > 0 {
-			t.Fatalf("%v %s\n%s", err, faults, text)
+	text, err := newShell(t).command(strings.Fields("new - " + flags)...).Output()
+	cfg, faults := conf.Parse("member.xml", text, conf.Options{})
+	if err != nil || len(faults) > 0 {
+		t.Fatalf("%v %s\n%s", err, faults, text)
+	}
+	for _, s := range cfg.Services {
+		var upstream conf.Upstream
+		if s.Proxy != nil {
+			upstream = s.Proxy.Upstream
+		} else if upstream = s.HTTPProxy.Upstream; conf.Word(s.HTTPProxy.LocationPaths) != "public" {
+			t.Errorf("%s lacks --location-paths in\n%s", s.Name, text)
 		}
-		for _, s := range cfg.Services {
-			var upstream conf.Upstream
-			if s.Proxy != nil {
-				upstream = s.Proxy.Upstream
-			} else if upstream = s.HTTPProxy.Upstream; conf.Word(s.HTTPProxy.LocationPaths) != "public" {
-				t.Errorf("%s lacks --location-paths in\n%s", s.Name, text)
-			}
-			if params := s.ResumeOptions().Credentials.Params; upstream.DNSRetention != 30*time.Second || len(params) != 1 {
-				t.Errorf("%s has the retention %v and the credentials %v in\n%s", s.Name, upstream.DNSRetention, params, text)
-			}
+		if params := s.ResumeOptions().Credentials.Params; upstream.DNSRetention != 30*time.Second || len(params) != 1 {
+			t.Errorf("%s has the retention %v and the credentials %v in\n%s", s.Name, upstream.DNSRetention, params, text)
 		}
 	}
 }
@@ -103,7 +99,7 @@ func TestUpgradeFlagsThatDoNotFit(t *testing.T) {
 		"--behind http://a --dns-retention 0":                            "add --sticky",
 		"--behind http://a --sticky --dns-retention 11m":                 "from 0 to 10 min",
 	} {
-		if _, err := planFromFlags(conf.KzfastFile, line); err == nil || !strings.Contains(err.Error(), want) {
+		if _, err := planFromFlags(line); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: got %v, want %q", line, err, want)
 		}
 	}

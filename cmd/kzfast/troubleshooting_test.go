@@ -38,7 +38,6 @@ func TestGuideAnswersSurprisingConfigurations(t *testing.T) {
 	s.configure("<accept>http://127.0.0.1:{port}/ws</accept><connect>http://{app}</connect><connect>http://127.0.0.1:{other}</connect><type>http.proxy</type>")
 	s.wantAnswer("The backend gets `/room`", `<connect>http://\S+/ws</connect> to keep it`)
 	s.wantAnswer("Only the first backend", "<kz:connect.policy>round-robin<")
-	s.wantAnswer("No `X-Forwarded-For`", "the oldest defaults apply")
 	s.start("", "-config", "site.xml")
 	s.wantAnswer("An unexpected timeout", `default +service s0/properties/kz:response.timeout +60 s`)
 	if out := s.expect(0, "", "config", "--set") + s.expect(0, "", "config", "-o", "json"); strings.Contains(out, "kz:response.timeout") {

@@ -19,6 +19,7 @@ import (
 const transcript = `
 ~INFO  kzfast \(\S+\)
 ~INFO  Configuration file: /\S+/member-1\.xml
+~INFO  This is a KAAZING file, .*
 INFO  
 
 Members [1] {

@@ -210,7 +210,7 @@ func (f *fake) Close(_ context.Context, ids []uint32, _ uint16) (n int, err erro
 }
 
 func (f *fake) Configuration() api.Configuration {
-	return api.Configuration{Member: f.self.ID, File: "member.xml", Hash: f.hash, Settings: f.settings}
+	return api.Configuration{Member: f.self.ID, File: "member.xml", Hash: f.hash, Settings: f.settings, Kind: "kzfast file", KindSummary: "kzfast file"}
 }
 func (f *fake) Certificates() []api.Certificate { return f.certificates }
 

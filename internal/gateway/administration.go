@@ -193,7 +193,7 @@ type settings struct {
 
 // Configuration implements [admin.Settings].
 func (s settings) Configuration() api.Configuration {
-	c := api.Configuration{Member: s.member, File: s.cfg.File, Hash: s.cfg.Hash()}
+	c := api.Configuration{Member: s.member, File: s.cfg.File, Kind: s.cfg.Kind().String(), KindSummary: s.cfg.Kind().Summary(), Hash: s.cfg.Hash()}
 	for _, at := range s.cfg.Settings {
 		c.Settings = append(c.Settings, api.Setting(at))
 	}

@@ -8,6 +8,9 @@ type Configuration struct {
 	File     string    `json:"file"`
 	Hash     string    `json:"hash"` // equal on members whose configurations mean the same
 	Settings []Setting `json:"settings"`
+
+	Kind        string `json:"kind,omitempty"`        // "kzfast file" or "KAAZING file"; a member of release 1.9.0 reports none
+	KindSummary string `json:"kindSummary,omitempty"` // Kind, and what follows from it
 }
 
 // A Setting is one value that is in effect.

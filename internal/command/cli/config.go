@@ -34,6 +34,9 @@ defaults of all other options that have an effect. JSON output has only the form
 			}
 			out := &table{titles: []string{">LINE", "SETTING", "VALUE"}}
 			for _, c := range l.Items {
+				if c.KindSummary != "" {
+					c.File += " is a " + c.KindSummary
+				}
 				t.println(clean(c.File) + "\n")
 				if !set {
 					c.Settings = append(c.Settings, t.defaults(m.ID)...)

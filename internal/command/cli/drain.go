@@ -25,8 +25,8 @@ process keeps running, and 'kzfast undrain' puts the member back into service.
 
 In a cluster without a balancer, the member also closes its ports, so that clients try
 the next DNS address. If /ready is polled, a gradual drain leaves them open, and the mode
-finish first gives the load balancer 7 s, or with defaults 1.5 the time for three of its
-checks (kz:drain.linger, KZFAST_DRAIN_LINGER). With --force they stay open.
+finish first gives the load balancer the time for three of its checks (kz:drain.linger,
+KZFAST_DRAIN_LINGER). With --force they stay open.
 
 With --backend, drain a backend server before you restart it. All members, or only the one
 named by --member, send new clients to their other backends. A backend on localhost is

@@ -72,7 +72,7 @@ func (p *Plan) LocationPaths() string {
 	switch {
 	case p.locationPaths != "" && p.back.isHTTPProxy():
 		return p.locationPaths
-	case p.back.NeedsBackendPaths() && (p.Versioned() || !p.Portable):
+	case p.back.NeedsBackendPaths():
 		return "back-end"
 	}
 	return ""

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"net"
-	"net/netip"
 	"net/url"
 	"slices"
 	"strconv"
@@ -50,20 +49,6 @@ func (b backEnd) Secure() bool {
 	return slices.ContainsFunc(b.Connects(), func(c string) bool {
 		return strings.HasPrefix(c, "wss:") || strings.HasPrefix(c, "https:") || strings.HasPrefix(c, "grpcs:")
 	})
-}
-
-// AnyHost reports whether the backend probably accepts any Host header, because it is addressed by a Unix socket, an IP
-// address or a name without dots. A full DNS name may select one of several virtual hosts.
-func (b backEnd) AnyHost() bool {
-	if unixsock.InURI(b.Connect) {
-		return true
-	}
-	u, err := url.Parse(b.Connect)
-	if err != nil {
-		return false
-	}
-	_, err = netip.ParseAddr(u.Hostname())
-	return err == nil || !strings.Contains(u.Hostname(), ".")
 }
 
 // Recipe returns the manual page for the clients of a message broker, or "" if there is none.

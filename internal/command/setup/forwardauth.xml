@@ -18,12 +18,6 @@
 {{- end}}
     <connect>{{literal .Back.Connect}}</connect>
     <type>http.proxy</type>
-{{- if .SetsForwarding}}
-    <properties>
-      <use-forwarded>inject</use-forwarded>
-      <kz:client.ip.header>X-Real-IP</kz:client.ip.header>
-    </properties>
-{{- end}}
 {{- if .HasOwnBind}}
     <accept-options>
 {{- template "bind" .}}

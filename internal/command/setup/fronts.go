@@ -10,8 +10,7 @@ import (
 // setFronts sets the addresses that clients connect to, and chooses the main one.
 //
 // The admin socket, the services and a generated certificate are named after the main address, so the choice must not
-// change between releases. If the addresses differ only in their host names, it is the first (as in release 1.3.0), and
-// otherwise the last (as in 1.2.0).
+// change between releases. If the addresses differ only in their host names, it is the first, and otherwise the last.
 func (p *Plan) setFronts(list []front) error {
 	main := list[0]
 	if slices.ContainsFunc(list, func(f front) bool { return !f.isAliasOf(main) }) {
@@ -134,6 +133,5 @@ func (p *Plan) HasOwnBind() bool {
 }
 
 // IsOptional reports whether the current client address gets kz:bind.optional, so that the gateway starts even if it
-// cannot open the port. That applies to every port but the main one, because release 1.2.0 opened only that port, and
-// commands written for it must still start.
+// cannot open the port. That applies to every port but the main one.
 func (p *Plan) IsOptional() bool { return p.front.Port != p.fronts[0].Port }

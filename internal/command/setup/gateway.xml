@@ -1,7 +1,7 @@
 <?xml version="1.0" encoding="UTF-8"?>
 <!-- Made by 'kzfast new'. After a change: 'kzfast check' this file, then 'kzfast reload'; WebSockets stay open (exceptions: zero-downtime.md).
      The pages named below are in https://github.com/kzfast/kzfast/tree/main/docs; reference/configuration.md lists all settings. -->
-<gateway-config xmlns:kz="urn:kzfast:config:1"{{if .Versioned}} kz:defaults="1.5"{{end}}>
+<gateway-config xmlns:kz="urn:kzfast:config:1">
 {{- if .Clustered}}
 
   <properties>
@@ -116,12 +116,9 @@
 
 </gateway-config>
 {{- define "process"}}
-{{- if or (not .Versioned) .ProbeListen .AccessLog .Floating}}
+{{- if or .ProbeListen .AccessLog .Floating}}
 
   <kz:gateway>
-{{- if not .Versioned}}
-    <kz:log.timestamps>enabled</kz:log.timestamps>
-{{- end}}
 {{- if .Floating}}
     <!-- The floating address moves once this member has closed its clients, so it does that quickly: recipes/keepalived.md -->
     <kz:drain.mode>gradual</kz:drain.mode>
@@ -144,7 +141,7 @@
 {{- /* What the servers learn of the path, how clients are spread over them, and whether they outlast one. */}}
 {{- define "servers"}}
 {{- if .Back.TakesRequests}}
-{{- if .SetsForwarding}}
+{{- if .Firewall}}
       <!-- Passes the prefix that is stripped from the path, in place of a forged one. -->
       <kz:prefix.header>X-Forwarded-Prefix</kz:prefix.header>
 {{- end}}
@@ -161,9 +158,6 @@
 {{- if .ToleratesFailedChecks}}
       <!-- One or two failed checks do not cost a backend its sticky sessions. -->
       <kz:connect.probe.failures>3</kz:connect.probe.failures>
-{{- end}}
-{{- if and .KeepForwarded (not .TrustedProxies) (not .Versioned)}}
-      <kz:forwarded.keep>private</kz:forwarded.keep>
 {{- end}}
 {{- end}}
 {{- if eq .ConnectPolicy "hash"}}
@@ -190,19 +184,14 @@
       <kz:handover>resume</kz:handover> -->
 {{- end}}
 {{- end}}
-{{- /* The default is that of KAAZING Gateway, 128 KiB, which shared documents and uploads exceed. */}}
-{{- define "size"}}
-      <!-- A client that sends a larger message is closed with 1009. -->
-      <ws.maximum.message.size>32m</ws.maximum.message.size>
-{{- end}}
-{{- /* How a web server or a WebSocket server is asked. */}}
+{{- /* How a web server or a WebSocket server is asked. Behind a tunnel, it spells out what a single gateway does by default. */}}
 {{define "asking"}}
-{{- if and .Back.WebSocket .SetsForwarding}}
+{{- if and .Back.WebSocket .Firewall}}
       <!-- Forwards the client's path, query, cookies and headers to the backend, which accepts or rejects the handshake. -->
       <kz:connect.request>client</kz:connect.request>
 {{- end}}
-{{- if not .SetsHost}}
-{{- else if .Back.AnyHost}}
+{{- if not .Firewall}}
+{{- else if not .Back.Secure}}
       <!-- Passes on the client's Host header, which the backend may compare with Origin. Use back-end
            if the backend only serves its own host name. -->
       <kz:connect.host>public</kz:connect.host>

@@ -2,7 +2,7 @@
 <!-- Made by 'kzfast new', for the gateway behind the firewall: it opens no port, and connects to the outer one.
      Run it on several hosts to balance clients across them. After a change: 'kzfast check' this file, then 'kzfast reload'.
      The pages named below are in https://github.com/kzfast/kzfast/tree/main/docs; begin with reverse.md. -->
-<gateway-config xmlns:kz="urn:kzfast:config:1"{{if .Versioned}} kz:defaults="1.5"{{end}}>
+<gateway-config xmlns:kz="urn:kzfast:config:1">
 
   <service>
     <name>{{.Back.Name}}</name>
@@ -23,9 +23,6 @@
     </properties>
 {{- end}}
     <accept-options>
-{{- if not (or .Back.HTTP .Back.Stream .Versioned)}}
-{{- template "size"}}
-{{- end}}
 {{- if and .Conventions (not .Back.Stream)}}
       <kz:kaazing.conventions>{{x .Conventions}}</kz:kaazing.conventions>
 {{- end}}

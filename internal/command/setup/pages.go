@@ -1,6 +1,7 @@
 package setup
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net/url"
@@ -43,13 +44,8 @@ func (p *Plan) SetPageMethods(list string) error {
 
 func (p *Plan) servesRequests() bool { return p.back.HTTP() || p.back.Directory != "" }
 
-// PageMethods returns the value of allow-methods, or "" if it is not written: release 1.3.0 refuses the wildcard.
-func (p *Plan) PageMethods() string {
-	if p.pageMethods == "" && p.Versioned() {
-		return "*"
-	}
-	return p.pageMethods
-}
+// PageMethods returns the value of allow-methods.
+func (p *Plan) PageMethods() string { return cmp.Or(p.pageMethods, "*") }
 
 // originOf extracts the web origin from a URL or a bare host name, to suggest a correction.
 func originOf(text string) (site string, ok bool) {

@@ -6,8 +6,6 @@ import (
 	"regexp"
 	"strings"
 	"text/template"
-
-	"github.com/kzfast/kzfast/conf"
 )
 
 // A Plan collects the user's answers, from which a configuration is generated. Call Behind, Files and BehindFirewall
@@ -27,21 +25,8 @@ type Plan struct {
 	Floating bool
 	// Sticky keeps each client on one backend.
 	Sticky bool
-	// IsForFile is set if the configuration is only written to a file. It may then have newer options, which 'kzfast
-	// run' omits so that existing commands keep their behavior.
-	IsForFile bool
 	// NoRedirect disables the redirect from port 80 to port 443.
 	NoRedirect bool
-	// KeepForwarded lets private peers set the forwarding headers, unless there are trusted proxies or versioned
-	// defaults.
-	KeepForwarded bool
-	// Defaults is the version of the default settings that the configuration selects with kz:defaults.
-	Defaults conf.Kind
-	// Portable omits the options that release 1.3.0 would reject, unless the configuration sets kz:defaults.
-	Portable bool
-	// Reachable enables kz:addresses for members that have DNS names. It is optional so that commands that predate that
-	// option do not start listening on more addresses.
-	Reachable bool
 
 	handover    string // handover is the value of kz:handover, or "".
 	grace       string // grace is the value of kz:client.grace, or "".

@@ -56,11 +56,11 @@
     <type>{{.Type}}</type>
 {{- if or .Back.TakesRequests (and (not .Firewall) .ConnectPolicy) .ClientGrace}}
     <properties>
-{{- if and .Back.HTTP .SetsForwarding}}
+{{- if and .Back.HTTP .Firewall}}
       <!-- Passes the client's IP address and scheme ({{.Scheme}}) in X-Forwarded-For, X-Forwarded-Proto and related headers. -->
       <use-forwarded>inject</use-forwarded>
 {{- end}}
-{{- if and .Back.TakesRequests .SetsForwarding}}
+{{- if and .Back.TakesRequests .Firewall}}
       <!-- Passes the client's IP address, in place of a forged one. -->
       <kz:client.ip.header>X-Real-IP</kz:client.ip.header>
 {{- end}}
@@ -80,11 +80,8 @@
 {{- end}}
     </properties>
 {{- end}}
-{{- if or (not (or .Back.HTTP .Versioned)) .HasOwnBind .ForwardAuth}}
+{{- if or .HasOwnBind .ForwardAuth}}
     <accept-options>
-{{- if not (or .Back.HTTP .Versioned)}}
-{{- template "size"}}
-{{- end}}
 {{- template "bind" .}}
 {{- template "forward auth" .}}
     </accept-options>
@@ -106,7 +103,7 @@
 {{- end}}
 {{- end}}
     </connect-options>
-{{- else if and .Back.TakesRequests (or .Back.HTTP .SetsHost)}}
+{{- else if .Back.HTTP}}
     <connect-options>
 {{- template "asking" .}}
     </connect-options>
@@ -137,21 +134,8 @@
     <type>directory</type>
     <properties>
       <directory>{{x .Back.DirectoryURI}}</directory>
-{{- if not .Versioned}}
-      <welcome-file>index.html</welcome-file>
-      <location>
-        <!-- Browsers check for a new version of a page before they show it. -->
-        <patterns>**/*.html</patterns>
-        <cache-control>no-cache</cache-control>
-      </location>
-{{- end}}
       <!-- The page for the routes of a single-page app, which are not files. -->
       <kz:fallback>index.html</kz:fallback>
-{{- if not .Versioned}}
-      <kz:dotfiles>hide</kz:dotfiles>
-      <kz:range>on</kz:range>
-      <kz:compression>on</kz:compression>
-{{- end}}
     </properties>
 {{- if or .HasOwnBind .ForwardAuth}}
     <accept-options>
@@ -169,10 +153,8 @@
 {{- end}}
 
 {{- define "requests"}}
-{{- with .PageMethods}}
-      <allow-methods>{{x .}}</allow-methods>
+      <allow-methods>{{x .PageMethods}}</allow-methods>
       <allow-headers>*</allow-headers>
-{{- end}}
 {{- end}}
 
 {{- define "redirect"}}
@@ -184,9 +166,6 @@
     <type>http.redirect</type>
     <properties>
       <location>{{x .Location}}</location>
-{{- if not .Versioned}}
-      <status-code>308</status-code>
-{{- end}}
       <kz:keep.path>on</kz:keep.path>
     </properties>
     <accept-options>

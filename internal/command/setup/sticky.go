@@ -38,8 +38,5 @@ func (p *Plan) StickyCookie() string {
 // ToleratesFailedChecks reports whether kz:connect.probe.failures is written, so that one failed health check does not
 // end a backend's sticky sessions.
 func (p *Plan) ToleratesFailedChecks() bool {
-	if p.HealthCheck() == "" {
-		return false
-	}
-	return p.StickyCookie() != "" || p.Sticky && p.IsForFile && p.Versioned()
+	return p.HealthCheck() != "" && (p.Sticky || p.StickyCookie() != "")
 }

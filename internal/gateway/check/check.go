@@ -34,7 +34,7 @@ func Files(files []string, o conf.Options, here bool) conf.Diagnostics {
 	return checkFiles(files, o, here, nil, io.Discard)
 }
 
-// checkFiles is [Files], and writes the notes of each valid file to notes. build may be nil.
+// checkFiles is [Files], and writes the kind and the notes of each valid file to notes. build may be nil.
 func checkFiles(files []string, o conf.Options, here bool, build Builder, notes io.Writer) conf.Diagnostics {
 	most, names := conf.Warning, conf.Resolver(nil)
 	if here {
@@ -60,6 +60,7 @@ func checkFiles(files []string, o conf.Options, here bool, build Builder, notes 
 			if here {
 				all = append(all, predictWarnings(cfg, directories)...)
 			}
+			_, _ = fmt.Fprintf(notes, "%s is a %s\n", f, cfg.Kind().Summary())
 			for _, note := range append(Notes(cfg), cfg.Hints()...) {
 				_, _ = fmt.Fprintln(notes, "note:", note)
 			}
@@ -92,7 +93,7 @@ func Failure(found conf.Diagnostics) error {
 }
 
 // Report writes what [Files] finds, and a summary. It reports whether there is no error.
-// notes gets [Notes] and hints. Unless build is nil, it is tried on each file without errors.
+// notes gets the kind of each file, [Notes] and hints. Unless build is nil, it is tried on each file without errors.
 func Report(out, notes io.Writer, files []string, o conf.Options, here bool, build Builder) bool {
 	faults := checkFiles(files, o, here, build, notes)
 	fmt.Fprint(out, faults)

@@ -26,14 +26,15 @@ func NewBulletin(cfg *conf.Config, r *Reporter, member string) *Bulletin {
 
 const reportTime = "2006-01-02 15:04:05"
 
-// LogStarting logs the version and the configuration file.
+// LogStarting logs the version, the configuration file and its kind.
 func (b *Bulletin) LogStarting(version string) {
 	if b.cfg.Bare {
-		b.report.Log.Info("Starting server", "event", "server.starting", "version", version, "config", b.cfg.File)
+		b.report.Log.Info("Starting server", "event", "server.starting", "version", version, "config", b.cfg.File, "kind", b.cfg.Kind().Summary())
 		return
 	}
 	b.report.Infof("kzfast (%s)", version)
 	b.report.Infof("Configuration file: %s", b.cfg.File)
+	b.report.Infof("This is a %s", b.cfg.Kind().Summary())
 }
 
 // LogStarted logs the served URIs and the startup time. previous is the Bulletin of the configuration before a reload,

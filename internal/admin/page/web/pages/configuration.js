@@ -28,7 +28,7 @@ function InEffect({ member, search, all, set }) {
     const names = a.items.map((c) => [c.member, nameOf(memberOf(c.member) ?? { id: c.member })]).sort((x, y) => x[1].localeCompare(y[1]));
     const c = a.items.find((x) => x.member === (memberOf(member)?.id ?? member)) ?? a.items.find((x) => memberOf(x.member)?.self) ?? a.items[0];
     if (!c) return html`<${Empty}>No member reported its configuration.<//>`;
-    return html`<${Card} title=${html`<code>${c.file}</code>`} tools=${html`
+    return html`<${Card} title=${html`<code>${c.file}</code>`} note=${c.kindSummary && `A ${c.kindSummary}`} tools=${html`
         <label class="check"><input type="checkbox" checked=${!!all} onChange=${(e) => set({ all: e.target.checked ? 'yes' : '' })} /> show defaults</label>
         ${names.length > 1 && html`<${Choice} label="Member" options=${names} value=${c.member} onChoose=${(id) => set({ member: id })} />`}`}>
       ${all ? html`<${WithDefaults} key=${c.member} of=${c} search=${search} />` : html`<${Settings} of=${c.settings} search=${search} />`}<//>`;
