@@ -5,10 +5,14 @@ import "slices"
 // checkBalancerRules reports an access rule that a balancer has and its service s lacks, since clients can connect to
 // the service's own accept. at is where s names the balancer's accept a.
 func (l *loader) checkBalancerRules(balancer *Service, a *Accept, s *Service, at Pos) {
-	if s.Tolerated != "" || s.Site != nil || balancer.Balancer == nil || hidesService(balancer, a, s) {
+	if s.Tolerated != "" || s.Site != nil || balancer.Balancer == nil {
 		return
 	}
-	if rule := ruleOnlyOf(balancer, a, s); rule != "" {
+	if balancer.asks(a) && verifyingClients.includes(s) && balancer.AcceptOptions.TLS.ClientCAFile != s.AcceptOptions.TLS.ClientCAFile {
+		l.errorf(at, "KZ-10", "service %q and its balancer %q (%s) verify the same clients against different CAs; give both the same <%s>",
+			shown(s.Name), shown(balancer.Name), balancer.Pos.from(at), clientCAOption)
+	}
+	if rule := ruleOnlyOf(balancer, a, s); rule != "" && !hidesService(balancer, a, s) {
 		l.errorf(at, "KZ-10", "service %q lacks %s of its balancer %q (%s), and clients can connect to its own accept; write that rule in this service too",
 			shown(s.Name), rule, shown(balancer.Name), balancer.Pos.from(at))
 	}

@@ -32,6 +32,8 @@ func (l *loader) checkBinders(g *endpointBuilder) {
 			l.errorf(w.options.pos("kz:reverse.from"), "KZ-23", "%s: <kz:reverse.from> lists certificates, but none can be presented at the tunnel endpoint %s, which has no TLS; %s, or list keys as key:ID", l.service(w.n), g.Place, remedy)
 		case named && l.cfg.TrustStore == nil:
 			l.errorf(w.options.pos("kz:reverse.from"), "T-8", "%s: <kz:reverse.from> names certificates but there is no <truststore>; add one with your own authority, or anybody could get a certificate", l.service(w.n))
+		case a.TLS && w.verify != tls.NoClientCert && l.cfg.TrustStore == nil:
+			l.errorf(w.options.pos(w.verifyBy), "T-8", "%s: <%s> asks for certificates but there is no <truststore>; add one with your own authority, or anybody could get a certificate", l.service(w.n), w.verifyBy)
 		case a.TLS || w.verify == tls.NoClientCert:
 		case w.verify == tls.RequireAndVerifyClientCert && w.options.has("kz:reverse"):
 			l.errorf(w.options.pos(w.verifyBy), "KZ-23", "%s: <%s> requires a certificate, but none can be presented at the tunnel endpoint %s, which has no TLS; %s, or use <kz:reverse.key>", l.service(w.n), w.verifyBy, g.Place, remedy)

@@ -155,7 +155,7 @@ func (l *loader) checkTLSAccept(c claim) {
 	switch {
 	case l.cfg.KeyStore == nil && l.cfg.ACME == nil:
 		l.errorf(c.a.Pos, "T-6", "service %q: accept %s: there is no key store with a certificate for %q; add <security> with a <keystore>, or with <kz:acme> to obtain one", shown(c.s.Name), c.a.URI, c.a.URI.Host)
-	case c.s.asks(c.a) && l.cfg.TrustStore == nil:
-		l.errorf(c.a.Pos, "T-8", "service %q: accept %s asks for client certificates but names no CA for them; add a <truststore> with your own CA to <security>", shown(c.s.Name), c.a.URI)
+	case c.s.asks(c.a) && !c.a.Asks && c.s.AcceptOptions.TLS.ClientCAFile == "" && l.cfg.TrustStore == nil: // see checkBinders for tunnels
+		l.errorf(c.a.Pos, "T-8", "service %q: accept %s asks for client certificates but names no CA for them; add <%s> with your own CA to <accept-options>", shown(c.s.Name), c.a.URI, clientCAOption)
 	}
 }

@@ -9,11 +9,10 @@ import (
 // checkUse looks at stores, realms and user files in the light of who uses
 // them: what nobody needs is a warning (§13).
 func (l *loader) checkUse() {
-	keys, trust := false, l.cfg.ConnectsByTLS()
+	keys, trust := false, l.cfg.ConnectsByTLS() || l.cfg.VerifiesClientsByTrustStore()
 	for _, s := range l.cfg.Services {
 		for _, a := range s.Accepts {
 			keys = keys || a.TLS && s.Tolerated == ""
-			trust = trust || s.asks(a)
 		}
 		for _, u := range s.Connects {
 			trust = trust || u.Secure() && s.Tolerated == "" && (!s.reverses(u) || s.Carrier(u).TLS)

@@ -71,7 +71,7 @@ var moduleOptionBlocks = map[string]*block{
 	byCertificate: blockOf("options of module kz:certificate",
 		oneOf("user", "common-name", "Certificate field with the user name. It must occur exactly once", certificateNames...),
 		oneOf("roles", "", "Certificate field with the roles", certificateNames...).unset("no roles"),
-		row("issuer", Name, "", "Common name of the CA in the truststore that the certificate must chain to").unset("any"),
+		row("issuer", Name, "", "Common name of the trusted CA that the certificate must chain to").unset("any"),
 	).inAnyOrder(),
 	"kz:http": blockOf("options of module kz:http",
 		row("url", Name, "", "Forward authentication: this URL gets a GET with the client's `Authorization`. 2xx admits, 401 or 403 rejects. The response headers `Remote-User` and `Remote-Groups` give the user and roles").times(1, 1),

@@ -20,6 +20,7 @@ func TestProtectionIsAppliedOrAnError(t *testing.T) {
 		role      = "<authorization-constraint><require-role>admin</require-role></authorization-constraint>"
 		login     = "<realm-name>staff</realm-name>" + validUser
 		required  = "<ssl.verify-client>required</ssl.verify-client>"
+		ownCAs    = "<kz:client.ca-file>any.pem</kz:client.ca-file>"
 		offloaded = "<ssl.encryption>disabled</ssl.encryption>"
 		sso       = "<kz:forward.auth>http://sso/</kz:forward.auth>"
 		private   = "<kz:client.allow>10.0.0.0/8</kz:client.allow>"
@@ -67,7 +68,13 @@ func TestProtectionIsAppliedOrAnError(t *testing.T) {
 		"certificates in connect-options":     {body: proxy("\n" + required), want: "move it to <accept-options>"},
 		"certificates without a CA":           {body: "\n" + service("echo", "wss://h:1/", accepting(required)), security: keys, want: "names no CA"},
 		"optional certificates without a CA":  {body: "\n" + service("echo", "wss://h:1/", accepting("<ssl.verify-client>optional</ssl.verify-client>")), security: keys, want: "names no CA"},
-		"inner gateways without a CA":         {body: "\n" + proxy("<kz:reverse>wss://edge.test/</kz:reverse>"+required), security: keys, want: "<truststore>"},
+		"client CAs without a truststore":     {body: service("echo", "wss://h:1/", accepting(required+ownCAs)), security: keys},
+		"client CAs that nothing verifies":    {body: service("echo", "wss://h:1/", accepting("\n"+ownCAs)), want: "set <ssl.verify-client>"},
+		"default CAs for one service":         {body: defaults(ownCAs) + service("echo", "wss://h:1/", "") + service("echo", "wss://h:2/", accepting(required))},
+		"missing client CAs":                  {body: service("echo", "wss://h:1/", accepting(required+"\n<kz:client.ca-file>none.pem</kz:client.ca-file>")), want: "cannot be read"},
+		"other CAs on the balancer":           {body: balanced("wss", accepting(required+ownCAs), accepting(required)), want: "different CAs"},
+		"the same CAs on the balancer":        {body: defaults(required+ownCAs) + balanced("wss", "", "")},
+		"inner gateways without a CA":         {body: proxy("<kz:reverse>wss://edge.test/</kz:reverse>\n" + required), security: keys, want: "<truststore>"},
 
 		"an inner key without a tunnel": {body: service("echo", "ws://h:1/", accepting("\n<kz:reverse.key>tunnel.key</kz:reverse.key>")), want: "add <kz:reverse>"},
 		"an outer key without a tunnel": {body: proxy("\n<kz:reverse.key>tunnel.key</kz:reverse.key>"), want: "add <kz:reverse>"},

@@ -43,6 +43,9 @@ func (c *Config) SecretFiles() []SecretFile {
 		addCertificate(st.File, st.Password)
 		add(st.PasswordFile, "a password")
 	}
+	for _, st := range c.ClientCAs() {
+		addCertificate(st.File, "")
+	}
 	if a := c.ACME; a != nil {
 		addCertificate(a.CAFile, "")
 		add(a.AccountKeyFile, "a secret key")

@@ -154,6 +154,7 @@ func (l *loader) resolveService(n *node) *Service {
 	s.Weight = settingsOf(serviceBlock, n).integer("kz:weight")
 	l.resolveOptions(n, s)
 	l.resolveAccepts(n, s, t)
+	l.resolveClientCAs(n, s)
 	l.checkMessageSize(n, s)
 	if t.may("connect") {
 		s.Connects = l.serviceURIs(n, "connect", t, func(u URI, c *node) { l.carried(n, c, s.ConnectOptions.Transports, u) })

@@ -10,7 +10,7 @@ import (
 
 var securityBlock = blockOf("security",
 	holder("keystore", keystoreBlock, "Keys and certificates for TLS accepts, selected by SNI. Also provides client certificates for backends"),
-	holder("truststore", truststoreBlock, "CAs to trust for backends and client certificates").unset("the system's CAs"),
+	holder("truststore", truststoreBlock, "CAs to trust for backends, login servers and inner gateways, and for the clients of services without `kz:client.ca-file`").unset("the system's CAs, but none for client certificates"),
 	holder("realm", realmBlock, "An authentication realm").times(0, Many),
 	holder("kz:certificate", certificateBlock, "A certificate in PEM files, in addition to or instead of a keystore").times(0, Many),
 	holder("kz:acme", acmeBlock, "Obtain and renew certificates automatically for TLS accepts that have none. Using it accepts the CA's terms"),

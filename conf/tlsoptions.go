@@ -13,6 +13,7 @@ type TLSOptions struct {
 	Protocols    []string           `conf:"ssl.protocols"` // as written, known ones only; nil the platform's
 	Encryption   bool               `conf:"ssl.encryption"`
 	VerifyClient tls.ClientAuthType `conf:"ssl.verify-client"`
+	ClientCAFile string             `conf:"kz:client.ca-file"` // absolute; see [Service.ClientCAFile]
 }
 
 var verifyClientWords = []word[tls.ClientAuthType]{

@@ -13,9 +13,11 @@ func (s *Store) Trusts(chain []*x509.Certificate) bool {
 	if slices.ContainsFunc(chain, func(c *x509.Certificate) bool { return slices.ContainsFunc(trusted, c.Equal) }) {
 		return true
 	}
-	// The CA certificate may have been reissued with the same key.
-	last := chain[max(len(chain)-2, 0)]
-	return slices.ContainsFunc(trusted, func(root *x509.Certificate) bool {
-		return bytes.Equal(root.RawSubject, last.RawIssuer) && last.CheckSignatureFrom(root) == nil
+	// The CA certificate may have been reissued with the same key, or the chain may end at a CA of another store that
+	// one of this store has issued.
+	return slices.ContainsFunc(chain, func(c *x509.Certificate) bool {
+		return slices.ContainsFunc(trusted, func(root *x509.Certificate) bool {
+			return bytes.Equal(root.RawSubject, c.RawIssuer) && c.CheckSignatureFrom(root) == nil
+		})
 	})
 }

@@ -16,7 +16,7 @@ import (
 
 // ownRules are the access checks that run only at the route that serves a request, and not at the other routes that its
 // URL could match. The connection limit is included because its one check covers all these routes.
-const ownRules = ruleSet(1<<ruleCertificate | 1<<rulePath | 1<<ruleAvailable | 1<<ruleOwners | 1<<ruleProtocol | 1<<ruleDrain | 1<<ruleMemory | 1<<ruleConnections)
+const ownRules = ruleSet(1<<rulePath | 1<<ruleAvailable | 1<<ruleOwners | 1<<ruleProtocol | 1<<ruleDrain | 1<<ruleMemory | 1<<ruleConnections)
 
 // checkOwners checks the request against each other route that its URL could match, with all rules except ownRules. The
 // login at the request's own route comes later, and determines the user's name.

@@ -92,16 +92,16 @@ var ruleOrder = func() (orders [numForms][numRules]rule) {
 	return orders
 }()
 
-// checkCertificate refuses a client whose certificate authority has been removed from the truststore since the TLS
-// handshake.
+// checkCertificate refuses a client whose certificate is not from a CA of the route. The TLS handshake takes the CAs of
+// all routes on the port, and a CA may have been removed since.
 func checkCertificate(w *Worker, req *request) verdict {
-	if trusts := w.options.Trusts; trusts != nil && !trusts(req.Client) {
+	if trusts := w.options.Trusts; trusts != nil && !trusts(&req.route.Route, req.Client) {
 		return req.refuse(Refusal{Reason: NoTLS, Status: http.StatusForbidden, Err: errUntrusted})
 	}
 	return admitted
 }
 
-var errUntrusted = errors.New("the authority of the client's certificate is not in the truststore any more")
+var errUntrusted = errors.New("the client's certificate is not from a CA that this service trusts")
 
 // checkNetwork applies kz:client.allow and kz:client.deny.
 func checkNetwork(_ *Worker, req *request) verdict {

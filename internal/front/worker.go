@@ -38,9 +38,9 @@ type Options struct {
 	// Full reports whether the gateway has no room for another session. All event loops call it. If it is nil, there is
 	// no limit.
 	Full func() bool
-	// Trusts reports whether a client's TLS certificate is still trusted. All event loops call it. If it is nil, all
+	// Trusts reports whether a client's TLS certificate is trusted at a route. All event loops call it. If it is nil, all
 	// clients are trusted.
-	Trusts func(Client) bool
+	Trusts func(*session.Route, Client) bool
 	// Current maps a route to its counterpart in the current configuration, or to nil if a reload has removed it. All
 	// event loops call it.
 	Current func(*session.Route) *Route

@@ -25,6 +25,8 @@ type Ownership struct {
 	// rules then protect its paths at every backend, since two addresses may lead to one server. Otherwise they apply
 	// only at its own backends.
 	Restricts bool
+	// HasOwnCAs is set if the route verifies client certificates, and another route does so against other CAs.
+	HasOwnCAs bool
 	// Backends are the sorted addresses to which the route forwards requests.
 	Backends []string
 	// IsForAnyHost is set if the host of the accept URI is 0.0.0.0 or [::].

@@ -119,14 +119,15 @@ func checkStores(cfg *conf.Config) (found conf.Diagnostics) {
 	if cfg.TrustStore != nil && trusts(cfg) {
 		try(*cfg.TrustStore, false)
 	}
+	for _, st := range cfg.ClientCAs() {
+		try(*st, false)
+	}
 	_, faults := Obtaining(cfg)
 	return append(found, faults...)
 }
 
-// trusts reports whether cfg has clients or back ends whose certificates are checked.
+// trusts reports whether cfg has clients or back ends whose certificates are checked against the truststore.
 func trusts(cfg *conf.Config) bool {
-	return cfg.ConnectsByTLS() || slices.ContainsFunc(cfg.Services, func(s *conf.Service) bool {
-		return s.LoginTLS() || s.VerifiesBackEnds() || s.Tolerated == "" &&
-			slices.ContainsFunc(s.Accepts, func(a *conf.Accept) bool { return a.Asks || a.TLS && s.AcceptOptions.TLS.RequestsCertificate() })
-	})
+	return cfg.ConnectsByTLS() || cfg.VerifiesClientsByTrustStore() ||
+		slices.ContainsFunc(cfg.Services, func(s *conf.Service) bool { return s.LoginTLS() || s.VerifiesBackEnds() })
 }

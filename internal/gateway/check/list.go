@@ -59,13 +59,20 @@ func ListCertificates(cfg *conf.Config) (string, error) {
 			}
 		}
 	}
-	if st := cfg.TrustStore; st != nil && st.Present {
+	for _, st := range append([]*conf.Store{cfg.TrustStore}, cfg.ClientCAs()...) {
+		if st == nil || !st.Present {
+			continue
+		}
 		trust, err := certs.Open(Joined(StoreFiles(st, false)))
 		if err != nil {
 			return "", err
 		}
 		defer trust.Close()
-		fmt.Fprintln(w, "TRUSTED\t\tUNTIL")
+		if st == cfg.TrustStore {
+			fmt.Fprintln(w, "TRUSTED\t\tUNTIL")
+		} else {
+			fmt.Fprintf(w, "CLIENT CAS\t%s\tUNTIL\n", st.File)
+		}
 		for _, c := range trust.Trusted() {
 			fmt.Fprintf(w, "%s\t\t%s\n", auth.FormatDN(c.Subject), until(certs.Evaluate([]*x509.Certificate{c}, now), now))
 		}

@@ -54,6 +54,8 @@ func TestEveryKindOfSecretIsListed(t *testing.T) {
 				<type>http.proxy</type><properties><kz:connect.cookie>app</kz:connect.cookie><kz:connect.cookie.key-file>cookie.key</kz:connect.cookie.key-file></properties></service>
 			<service><name>inner</name><accept>ws://localhost:8000/inner</accept><type>echo</type>
 				<accept-options><kz:reverse>tcp://localhost:3</kz:reverse><kz:reverse.key>tunnel.key</kz:reverse.key></accept-options></service>
+			<service><name>mutual</name><accept>wss://localhost:8443/</accept><type>echo</type>
+				<accept-options><ssl.verify-client>required</ssl.verify-client><kz:client.ca-file>clients.pem</kz:client.ca-file></accept-options></service>
 			<cluster><name>c</name><accept>tcp://127.0.0.1:5941</accept><connect>tcp://127.0.0.1:5942</connect>
 				<kz:key-file>cluster.key</kz:key-file><kz:affinity.key-file>affinity.key</kz:affinity.key-file></cluster>
 			<kz:gateway><kz:admin.token-file>tokens</kz:admin.token-file></kz:gateway>`),
@@ -71,7 +73,7 @@ func TestEveryKindOfSecretIsListed(t *testing.T) {
 		"users.xml":   "<jaas-config><user><name>joe</name><password>welcome</password></user></jaas-config>",
 		"cluster.key": key, "affinity.key": key, "cookie.key": key, "tunnel.key": key,
 		"keystore.db": "x", "keystore.pw": "x", "truststore.pw": "x", "tokens": "x", "eab.key": "x", "dns.sh": "x",
-		"a.key": privateKey, "with-key.crt": certificatePEM + privateKey, "both.pem": certificatePEM + privateKey,
+		"a.key": privateKey, "with-key.crt": certificatePEM + privateKey, "both.pem": certificatePEM + privateKey, "clients.pem": certificatePEM + privateKey,
 		"certificates/ca/host/host.key": privateKey, "certificates/ca/host/host.key.new": privateKey, "acme/ca/users/me/me.key": privateKey,
 	}
 	files := map[string]string{

@@ -132,7 +132,7 @@ func closeReason(w *session.Worker, c session.Session, v *RuleChange, continues 
 
 // connectionCloseReason returns a cause if r rejects the client's certificate or IP address, and otherwise nil.
 func (m *Migration) connectionCloseReason(c session.Session, r *session.Route) *Cause {
-	if why := certificateCloseReason(c, m.o.Listeners); why != nil {
+	if why := certificateCloseReason(c, r, m.o.Listeners); why != nil {
 		return why
 	}
 	if limits := r.Options.Clients; limits != nil && limits.Denies(m.reassess().AddressOf(c).Addr()) != clientlimit.None {
@@ -141,12 +141,12 @@ func (m *Migration) connectionCloseReason(c session.Session, r *session.Route) *
 	return nil
 }
 
-// certificateCloseReason returns a cause if the listeners no longer trust the client's certificate, and otherwise nil.
-func certificateCloseReason(c session.Session, ls *accept.Listeners) *Cause {
+// certificateCloseReason returns a cause if the listeners do not trust the client's certificate at r, and otherwise nil.
+func certificateCloseReason(c session.Session, r *session.Route, ls *accept.Listeners) *Cause {
 	if !ls.VerifiesClients() {
 		return nil
 	}
-	if t := c.Connection(); t != nil && !ls.Trusts(t) {
+	if t := c.Connection(); t != nil && !ls.Trusts(r, t) {
 		return &CertificateUntrusted
 	}
 	return nil

@@ -3,6 +3,7 @@ package reload
 import (
 	"context"
 	"log/slog"
+	"slices"
 	"sync"
 	"time"
 
@@ -210,7 +211,8 @@ func (m *Migration) CloseUntrusted() {
 	}
 	for i, w := range ls.Workers {
 		revoke := func(c session.Session) bool {
-			if about, open := w.About(c); open && !about.Fenced && certificateCloseReason(c, ls) != nil {
+			distrusts := func(r *session.Route) bool { return certificateCloseReason(c, r, ls) != nil }
+			if about, open := w.About(c); open && !about.Fenced && (distrusts(about.Route) || slices.ContainsFunc(session.OwnersOf(c), distrusts)) {
 				m.withdraw(c, about.Route, &CertificateUntrusted)
 			}
 			return true

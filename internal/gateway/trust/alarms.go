@@ -11,10 +11,11 @@ import (
 
 // stores returns the stores that are open.
 func (st *Stores) stores() (list []*certs.Store) {
-	for _, s := range []*certs.Store{st.Keys, st.Authorities.Load()} {
-		if s != nil {
-			list = append(list, s)
-		}
+	if st.Keys != nil {
+		list = append(list, st.Keys)
+	}
+	for _, s := range st.allCAs() {
+		list = append(list, s.Store)
 	}
 	return list
 }

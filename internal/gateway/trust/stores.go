@@ -25,8 +25,9 @@ type Stores struct {
 
 	Keys         *certs.Store                // for TLS accepts and for TLS back ends; nil without
 	ACME         *acme.Manager               // obtains some of Keys; nil without
-	Authorities  atomic.Pointer[certs.Store] // for certificates of clients and servers; nil: the system's
-	TrustChanged func()                      // is called when the truststore's file has changed; set before OpenTrust
+	Authorities  atomic.Pointer[certs.Store] // the truststore; nil: servers are verified against the system's CAs
+	TrustChanged func()                      // is called when a file of CAs has changed; set before any is opened
+	clientCAs    []trusted                   // of kz:client.ca-file
 	forMembers   atomic.Pointer[memberTrust] // what MemberRoots gave last
 }
 
@@ -54,7 +55,7 @@ func (st *Stores) OpenClientKeys() {
 // open opens a store of the configuration, which may be nil, together with more files.
 func (st *Stores) open(s *conf.Store, serving bool, more ...certs.Options) (*certs.Store, error) {
 	o := check.Joined(append(check.StoreFiles(s, serving), more...))
-	if o.Log = st.log; s != nil && s == st.cfg.TrustStore {
+	if o.Log = st.log; s != nil && s != st.cfg.KeyStore {
 		o.Changed = st.TrustChanged
 	}
 	if serving {

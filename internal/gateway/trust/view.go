@@ -34,9 +34,9 @@ func (st *Stores) View(member string) (list []api.Certificate) {
 			shown.Severity, shown.Fault = fault(st.Keys, c, shown.Alias, now)
 		}
 	}
-	if trust := st.Authorities.Load(); trust != nil {
-		for _, c := range trust.Trusted() {
-			add(st.cfg.TrustStore, c).Trusted = true
+	for _, s := range st.allCAs() {
+		for _, c := range s.Trusted() {
+			add(s.config, c).Trusted = true
 		}
 	}
 	return list
@@ -92,7 +92,7 @@ func (st *Stores) Measure(e metrics.Emitter) {
 			emit("keystore", alias, v.From, v.Until)
 		}
 	}
-	if s := st.Authorities.Load(); s != nil {
+	for _, s := range st.allCAs() {
 		for _, c := range s.Trusted() {
 			emit("truststore", auth.FormatDN(c.Subject), c.NotBefore, c.NotAfter)
 		}

@@ -11,6 +11,7 @@ import (
 	"slices"
 
 	"github.com/kzfast/kzfast/engine"
+	"github.com/kzfast/kzfast/internal/certs"
 	"github.com/kzfast/kzfast/internal/certs/acme"
 	"github.com/kzfast/kzfast/internal/front"
 	"github.com/kzfast/kzfast/internal/gateway/trust"
@@ -38,26 +39,43 @@ func unlessMember(chain []*x509.Certificate) []*x509.Certificate {
 	return chain
 }
 
-// Trusts reports whether the peer of t is still trusted: it is false only if the peer has presented a certificate whose
-// authority is no longer in the truststore. The certificate of a forwarded client is not checked, because the proxy or
-// member has verified it.
-func (ls *Listeners) Trusts(t front.Client) bool {
-	authorities := ls.Stores.Authorities.Load()
-	if !ls.verifiesClients || authorities == nil {
+// Trusts reports whether the certificates that came with t are from the current client CAs of r: that of its TLS
+// handshake, and that of a client which a member relays. If r is nil, is retired or asks for no certificate, any client
+// CA of the gateway will do for the first, and the second is not checked.
+func (ls *Listeners) Trusts(r *session.Route, t front.Client) bool {
+	if !ls.VerifiesClients() {
 		return true
 	}
-	chain := unlessMember(peerOf(t).TLSChain)
-	return chain == nil || authorities.Trusts(chain)
+	peer := peerOf(t)
+	chain := unlessMember(peer.TLSChain)
+	if file, asks := ls.caFileOf[r]; asks {
+		trusts := func(chain []*x509.Certificate) bool { return chain == nil || ls.clientCAs[file].Trusts(chain) }
+		return trusts(chain) && (peer.Source != transport.Member || trusts(unlessMember(peer.Chain)))
+	}
+	for _, s := range ls.clientCAs {
+		if chain == nil || s.Trusts(chain) {
+			return true
+		}
+	}
+	return false
 }
 
 // VerifiesClients reports whether any socket asks for client certificates. ls may be nil.
-func (ls *Listeners) VerifiesClients() bool { return ls != nil && ls.verifiesClients }
+func (ls *Listeners) VerifiesClients() bool { return ls != nil && len(ls.clientCAs) > 0 }
+
+// clientCAsOf returns the stores of CAs that the accepts on k verify their clients against.
+func (ls *Listeners) clientCAsOf(k *socket) (stores []*certs.Store) {
+	for _, file := range k.caFiles {
+		stores = append(stores, ls.clientCAs[file])
+	}
+	return stores
+}
 
 // AbortUntrusted resets the TLS connections of l for which [Listeners.Trusts] is false. It must be called on l, and
 // works in batches.
 func (ls *Listeners) AbortUntrusted(l *engine.Loop) {
 	l.WalkConns(func(c *engine.Conn, _ engine.Handler) {
-		if t := c.TLS(); t != nil && c.Accepted() && !c.Closing() && !ls.Trusts(t) {
+		if t := c.TLS(); t != nil && c.Accepted() && !c.Closing() && !ls.Trusts(nil, t) {
 			c.Abort()
 		}
 	}, func() {})

@@ -10,6 +10,7 @@ import (
 
 	"github.com/kzfast/kzfast/conf"
 	"github.com/kzfast/kzfast/engine"
+	"github.com/kzfast/kzfast/internal/certs"
 	"github.com/kzfast/kzfast/internal/certs/acme"
 	"github.com/kzfast/kzfast/internal/front"
 	"github.com/kzfast/kzfast/internal/front/h2server"
@@ -52,14 +53,15 @@ type Listeners struct {
 	resolved         map[conf.Bind][]netip.AddrPort // the addresses of the binds that name a host or an interface
 	filtersAddresses bool                           // some service allows or denies client networks
 	serviceURLs      urlCache
-	anyPortOf        map[*front.Route]*port // one of the ports at which each route is bound
-	dualStack        map[uint16]bool        // the ports on which one socket for [::] also accepts IPv4
-	mayHaveOwners    bool                   // a request may be subject to the rules of several routes; see owners.go
-	verifiesClients  bool                   // a socket asks for client certificates
-	binding          sync.Mutex             // guards the listeners of the sockets, and closed; loops never take it
-	closed           bool                   // Close has been called
-	drained          atomic.Bool            // see ClientPorts
-	holding          atomic.Bool            // see Upgrade.AvoidHTTP2
+	anyPortOf        map[*front.Route]*port    // one of the ports at which each route is bound
+	dualStack        map[uint16]bool           // the ports on which one socket for [::] also accepts IPv4
+	mayHaveOwners    bool                      // a request may be subject to the rules of several routes; see owners.go
+	clientCAs        map[string]*certs.Store   // by file; "" is the truststore
+	caFileOf         map[*session.Route]string // of the routes that ask for client certificates
+	binding          sync.Mutex                // guards the listeners of the sockets, and closed; loops never take it
+	closed           bool                      // Close has been called
+	drained          atomic.Bool               // see ClientPorts
+	holding          atomic.Bool               // see Upgrade.AvoidHTTP2
 	pacing           pacingLog
 }
 

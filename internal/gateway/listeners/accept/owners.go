@@ -85,10 +85,11 @@ func routesBehind(ls *Listeners, balancer conf.URI) (behind []*front.Route) {
 	return behind
 }
 
-// restrictsClients reports whether r restricts its clients, by a login or by allowed and denied networks.
+// restrictsClients reports whether r restricts its clients, by a login, by its client CAs, or by allowed and denied
+// networks.
 func restrictsClients(r *front.Route) bool {
 	l := r.Options.Clients
-	return r.NeedsLogin() || l != nil && len(l.Allow)+len(l.Deny) > 0
+	return r.NeedsLogin() || r.Ownership != nil && r.Ownership.HasOwnCAs || l != nil && len(l.Allow)+len(l.Deny) > 0
 }
 
 func depthOf(path []byte) int {

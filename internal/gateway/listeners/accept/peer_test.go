@@ -16,7 +16,6 @@ import (
 	"github.com/kzfast/kzfast/internal/certs"
 	"github.com/kzfast/kzfast/internal/front"
 	"github.com/kzfast/kzfast/internal/gateway/login"
-	"github.com/kzfast/kzfast/internal/gateway/trust"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/testutil/testkit"
 	"github.com/kzfast/kzfast/internal/transport"
@@ -75,10 +74,8 @@ func identityOf(t session.Transport, reloaded *Listeners) identity {
 
 // withoutProxies returns listeners at addr without trusted proxies.
 func withoutProxies(addr netip.AddrPort, authorities *certs.Store) *Listeners {
-	ls := &Listeners{Options: Options{Stores: new(trust.Stores)}}
-	ls.verifiesClients = true
+	ls := &Listeners{clientCAs: map[string]*certs.Store{"": authorities}}
 	ls.socketAt = map[socketKey]*socket{{addr, false}: {addr: addr, owner: new(conf.Service), ports: map[netip.Addr]*port{{}: {}}}}
-	ls.Stores.Authorities.Store(authorities)
 	return ls
 }
 
@@ -126,7 +123,7 @@ func TestClientsOfWrapperStacks(t *testing.T) {
 			if got := identityOf(top, reloaded); got != tt.want {
 				t.Errorf("%s: got %+v, want %+v", name, got, tt.want)
 			}
-			if reloaded.Trusts(top) {
+			if reloaded.Trusts(nil, top) {
 				t.Errorf("%s: the stack hides the connection's certificate from the truststore", name)
 			}
 		})

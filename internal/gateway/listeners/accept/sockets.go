@@ -21,6 +21,7 @@ import (
 	"github.com/kzfast/kzfast/internal/gateway/login"
 	"github.com/kzfast/kzfast/internal/gateway/operators/report"
 	"github.com/kzfast/kzfast/internal/gateway/registry"
+	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/util/throttle"
 )
 
@@ -39,6 +40,7 @@ type socket struct {
 	shaker    *engine.Handshaker // nil: plain, or TLS ends in front of us
 	meets     bool               // it has a meeting place
 	asks      bool               // a meeting place on it takes certificates, whatever its other accepts do
+	caFiles   []string           // of the accepts that ask for client certificates
 	hasAdmin  bool               // it serves the Command Center
 	udp       bool
 	listener  *engine.Listener
@@ -140,6 +142,9 @@ func (ls *Listeners) Plan() error {
 	ls.anyPortOf, ls.socketAt = make(map[*front.Route]*port), make(map[socketKey]*socket)
 	ls.filtersAddresses = filtersAddresses(ls.Config)
 	ls.resolved = make(map[conf.Bind][]netip.AddrPort)
+	ls.caFileOf = make(map[*session.Route]string)
+	caFiles := len(ls.Config.ClientCAs())
+	hasSeveralCAFiles := caFiles > 1 || caFiles == 1 && ls.Config.VerifiesClientsByTrustStore()
 	all := make([]spot, 0, len(ls.Config.Services))
 	var below []spot
 	names := conf.Remembered(ls.Config.Resolver())
@@ -151,8 +156,15 @@ func (ls *Listeners) Plan() error {
 			} else if err != nil {
 				return fmt.Errorf("%s: service %q: accept %s: %w", a.Pos, s.Name, a.URI, err)
 			}
-			if _, err := ls.RouteFor(s, a); err != nil {
+			r, err := ls.RouteFor(s, a)
+			if err != nil {
 				return err
+			}
+			if file, asks := s.ClientCAFile(a); asks {
+				ls.caFileOf[&r.Route] = file
+				if hasSeveralCAFiles {
+					r.Ownership.Restricts, r.Ownership.HasOwnCAs = true, true
+				}
 			}
 			if dependsOnHost(a.Bind) {
 				ls.resolved[a.Bind] = addrs
@@ -211,6 +223,9 @@ func (ls *Listeners) place(x placed, addr netip.AddrPort) error {
 	}
 	sock.reusePort, sock.asks = sock.reusePort || s.AcceptOptions.ReusePort, sock.asks || a.Asks
 	sock.required = sock.required || udp || !s.AcceptOptions.OptionalBind
+	if file, asks := s.ClientCAFile(a); asks && !slices.Contains(sock.caFiles, file) {
+		sock.caFiles = append(sock.caFiles, file)
+	}
 	sock.meets = sock.meets || s.Type == conf.ReverseType
 	if a.URI.Raw() {
 		r, err := ls.RouteFor(s, a)

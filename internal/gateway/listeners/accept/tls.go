@@ -34,15 +34,12 @@ func (ls *Listeners) planTLS() (err error) {
 			return err
 		}
 	}
+	if ls.clientCAs, err = ls.Stores.OpenClientCAs(); err != nil {
+		return err
+	}
 	for _, k := range ls.sockets {
 		if !k.accept.TLS {
 			continue
-		}
-		if k.clientAuth() != tls.NoClientCert {
-			ls.verifiesClients = true
-			if err = ls.Stores.OpenTrust(); err != nil {
-				return err
-			}
 		}
 		if k.shaker, err = ls.newShaker(k); err != nil {
 			return err
@@ -74,7 +71,8 @@ var (
 	}
 )
 
-// newShaker makes the TLS of a socket. All its accepts have the same options (T-7).
+// newShaker makes the TLS of a socket. All its accepts have the same options (T-7), but may differ in their client
+// CAs: the handshake takes those of any, and [Listeners.Trusts] those of the request's route.
 func (ls *Listeners) newShaker(k *socket) (*engine.Handshaker, error) {
 	o := k.owner.AcceptOptions.TLS
 	t := ls.Stores.Config(k.owner, o)
@@ -90,10 +88,11 @@ func (ls *Listeners) newShaker(k *socket) (*engine.Handshaker, error) {
 	if k.hasHTTPServices() {
 		t.NextProtos = []string{protocolHTTP2, "http/1.1"}
 	}
-	if authorities := ls.Stores.Authorities.Load(); authorities != nil && t.ClientAuth != tls.NoClientCert {
+	if t.ClientAuth != tls.NoClientCert {
+		authorities := trust.Union(ls.clientCAsOf(k))
 		t.GetConfigForClient = func(*tls.ClientHelloInfo) (*tls.Config, error) {
 			now := t.Clone()
-			now.ClientCAs = authorities.Pool() // it may have changed
+			now.ClientCAs = authorities() // they may have changed
 			return now, nil
 		}
 	}

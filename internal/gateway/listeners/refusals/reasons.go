@@ -60,6 +60,9 @@ func (r *OfAccept) explain(f *front.Refusal) (text, remedy string, at conf.Pos) 
 	case front.NoTarget:
 		return "no member is available for this balancer", "start a member with a service for this balancer, or undrain one", at
 	case front.NoTLS:
+		if f.Status != 0 {
+			return "the client's certificate is not from a CA of this service", "add that CA to the file of kz:client.ca-file, or else to the truststore", at
+		}
 		return "the TLS handshake failed", "", at
 	case front.Draining:
 		return "this member is shutting down", "", at
