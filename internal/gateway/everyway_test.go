@@ -118,6 +118,9 @@ func newWayCell(t *testing.T, way backendWay, use backendUse, identity *testkit.
 	if way.header && use.service == "proxy" { // the other types share a connection among clients
 		c.expectHeader()
 	}
+	if strings.Contains(use.options, "kz:connect.request") {
+		c.want.RealIP = wayClient
+	}
 	if way.source != "" {
 		freeport.NeedLoopback(t, way.source)
 		c.want.Source = way.source
@@ -241,7 +244,7 @@ func (c *wayCell) startTunnel() {
 	switch {
 	case !c.hasClient():
 	case kind == "proxy":
-		options = "<kz:proxy.protocol>enabled</kz:proxy.protocol>"
+		options, c.want.RealIP = "<kz:proxy.protocol>enabled</kz:proxy.protocol>", "" // the inner proxy sends a handshake of its own
 		c.expectHeader()
 	default:
 		properties, c.want.RealIP = "<kz:client.ip.header>X-Real-IP</kz:client.ip.header>", wayClient

@@ -28,8 +28,8 @@ func TestLingerFollowsThePolling(t *testing.T) {
 		interval, deadline, drained time.Duration
 		drain, shutdown, timeout    time.Duration
 	}{
-		{"no threshold", "", 5 * s, 0, 0, 16 * s, s, 30 * s},
-		{"every 5 s", threeFailures, 5 * s, 0, 0, 16 * s, 16 * s, 15 * s},
+		{"no threshold", "<kz:drain.failure.threshold>0</kz:drain.failure.threshold>", 5 * s, 0, 0, 16 * s, s, 30 * s},
+		{"every 5 s", "", 5 * s, 0, 0, 16 * s, 16 * s, 15 * s},
 		{"every 30 s", threeFailures, 30 * s, 0, 0, 91 * s, 20 * s, 11 * s},
 		{"a short deadline, then SIGTERM", threeFailures, 5 * s, 20 * s, 12 * s, 10 * s, 4 * s, 26 * s},
 		{"SIGTERM after a whole drain", threeFailures, 5 * s, time.Minute, 17 * s, 16 * s, 0, 30 * s},

@@ -425,7 +425,7 @@ func TestGraceOfAnotherAcceptHidesNoWebSocketAccept(t *testing.T) {
 			t.Run(name+" before "+host, func(t *testing.T) {
 				b := newSharedBackend(t)
 				root := strings.Replace(b.at, "127.0.0.1", host, 1) + "/"
-				start(t, b.realm("Basic", "")+b.service("http://"+root, "")+b.service("ws://"+root, protected)+b.service("/feed", options))
+				start(t, hostFallback+b.realm("Basic", "")+b.service("http://"+root, "")+b.service("ws://"+root, protected)+b.service("/feed", options))
 				for _, path := range []string{"/feed;y/x", "/feed&y/x"} {
 					b.refuses(401, path, upgradeHeaders...)
 					b.refuses(401, path, with(upgradeHeaders, "Kz-Session: word")...)

@@ -18,6 +18,9 @@ func (b *sharedBackend) stream(host, more string) string {
 		"<connect-options><kz:connect.request>client</kz:connect.request></connect-options>")
 }
 
+// hostFallback lets an accept for any host serve the paths that a named host lacks.
+const hostFallback = "<kz:gateway><kz:host.fallback>on</kz:host.fallback></kz:gateway>"
+
 // atAdmin is a service of the host admin.test. accept has %s in place of that.
 func (b *sharedBackend) atAdmin(accept, more string) string {
 	scheme, _, _ := strings.Cut(accept, ":")
@@ -53,7 +56,7 @@ func TestEventStreamForAnyHostHidesNoAcceptOfANamedHost(t *testing.T) {
 		for _, accept := range []string{"http://%s/live", "ws://%s/live", "ws://%s/"} {
 			t.Run(name+" beside "+accept, func(t *testing.T) {
 				b := newSharedBackend(t)
-				start(t, b.realm("Basic", "")+stream(b)+b.atAdmin(accept, protected))
+				start(t, hostFallback+b.realm("Basic", "")+stream(b)+b.atAdmin(accept, protected))
 				b.streams(401, b.named("admin.test"), "/live&x=1")
 				b.streams(200, b.named("admin.test"), "/live&x=1", asJoe)
 				b.streams(200, b.named("www.test"), "/live&x=1")
@@ -65,7 +68,7 @@ func TestEventStreamForAnyHostHidesNoAcceptOfANamedHost(t *testing.T) {
 func TestPublicWebSocketAcceptHidesNoSiteFromAnEventStream(t *testing.T) {
 	t.Parallel()
 	b := newSharedBackend(t)
-	start(t, trustedProxies+b.realm("Basic", "")+b.stream("0.0.0.0", "")+b.atAdmin("http://%s/live", protected)+b.atAdmin("ws://%s/live", ""))
+	start(t, hostFallback+trustedProxies+b.realm("Basic", "")+b.stream("0.0.0.0", "")+b.atAdmin("http://%s/live", protected)+b.atAdmin("ws://%s/live", ""))
 	b.streams(401, b.named("admin.test"), "/live&x=1")
 	b.streams(401, "admin.test:1", "/live")
 	b.streams(401, b.named("www.test"), "/live", "X-Forwarded-Host: admin.test")

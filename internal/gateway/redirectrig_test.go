@@ -67,5 +67,8 @@ func (r *redirectRig) expect(request, want string, lines ...string) {
 
 // redirectingProxy returns an http.proxy from one path to another, which tells its backend the public host.
 func redirectingProxy(accept, connect, properties string) string {
+	if !strings.Contains(properties, "kz:prefix.header") {
+		properties += "<kz:prefix.header>none</kz:prefix.header>"
+	}
 	return httpProxy("at"+accept, "PUBLIC"+accept, "BACKEND"+connect, "<properties><use-forwarded>inject</use-forwarded>GRACE"+properties+"</properties>")
 }

@@ -180,7 +180,7 @@ func TestDefaultHeadersAreOnEveryResponse(t *testing.T) {
 		g.reload(config(hsts))
 		defaults := map[string]string{"Strict-Transport-Security": hsts, "X-Frame-Options": "DENY", "X-Powered-By": "", "Server": ""}
 		for path, status := range map[string]int{
-			"/app/": 200, "/app": 301, "/down/": 502, "/plain/": 200, "/echo/": 200, "/fixed/": 200, "/moved/": 300, "/nobody/": 503,
+			"/app/": 200, "/app": 301, "/down/": 502, "/plain/": 200, "/echo/": 200, "/fixed/": 200, "/moved/": 302, "/nobody/": 503,
 			"/files/a.txt": 200, "/files/b.txt": 404, "/denied/": 403, "/live": 426, "/unrouted": 404, "/a/../b": 400,
 		} {
 			r, _ := c.do("GET", "https://site.test"+path, "")

@@ -177,7 +177,7 @@ func TestDrainThroughHTTPProxy(t *testing.T) {
 		codes <- webSocketBackEnd(c, in, r, frame[:500])
 	})
 	at := freeport.At(t, ip)
-	g := start(t, httpProxyAt("proxy", "http://"+at+"/", back, ""))
+	g := start(t, "<kz:gateway><kz:drain.mode>gradual</kz:drain.mode></kz:gateway>"+httpProxyAt("proxy", "http://"+at+"/", back, ""))
 	socket, err := dialAs(t, ip, "ws://"+at+"/socket")
 	if err != nil {
 		t.Fatal(err)

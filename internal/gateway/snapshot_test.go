@@ -265,7 +265,7 @@ func newSnapshotRig(t *testing.T) *snapshotRig {
 	const resumes = "<kz:resume>1M</kz:resume>"
 	service("echo", "echo", web("ws", "/echo"), "", "<balance>"+r.balancer+"</balance>")
 	service("balancer", "balancer", r.balancer, "", "")
-	service("ws", "proxy", web("ws", "/ws"), r.backEndAt("ws"), "<properties><kz:handover>any-end</kz:handover><kz:client.grace>1 hour</kz:client.grace></properties>"+
+	service("ws", "proxy", web("ws", "/ws"), r.backEndAt("ws"), "<properties><kz:handover>any-end</kz:handover><kz:client.grace>1 hour</kz:client.grace><kz:client.silence>0</kz:client.silence></properties>"+ // a sample may be silent for longer than the grace period
 		"<connect-options><kz:proxy.protocol>enabled</kz:proxy.protocol></connect-options>"+protected)
 	service("wse", "proxy", web("ws", "/wse"), r.backEndAt("wse"), "")
 	service("tcp", "proxy", "tcp://"+r.raw.String(), r.backEndAt("tcp"), "<properties><prepared.connection.count>1</prepared.connection.count></properties>")

@@ -74,6 +74,10 @@ func wantNote(t *testing.T, notes []string, want string) {
 }
 
 func TestWhichAcceptsBypassARule(t *testing.T) {
+	const (
+		backendHost = "<connect-options><kz:connect.host>back-end</kz:connect.host></connect-options>"
+		ownRequest  = "<connect-options><kz:connect.request>own</kz:connect.request></connect-options>"
+	)
 	t.Parallel()
 	api := func(more ...string) string { return proxy("h/api/", "app:1/", more...) }
 	admin := func(more ...string) string { return proxy("h/admin/", "app:1/admin/", more...) }
@@ -103,12 +107,13 @@ func TestWhichAcceptsBypassARule(t *testing.T) {
 		"virtual hosts":             {[]string{proxy("www/", "app:1/", ownHost), proxy("staff/", "app:1/", ownHost, anyUser)}, ""},
 		"any host at another port":  {[]string{proxy("0.0.0.0:81/", "app:1/", ownHost), proxy("staff/", "app:1/", ownHost, anyUser)}, "a client may send the host staff"},
 		"any host at the same port": {[]string{proxy("0.0.0.0/", "app:1/", ownHost), proxy("staff/", "app:1/", ownHost, anyUser)}, ""},
-		"hosts that it cannot see":  {[]string{proxy("www/", "app:1/"), proxy("staff/", "app:1/", anyUser)}, "http://www:80/ "},
+		"hosts that it cannot see":  {[]string{proxy("www/", "app:1/", backendHost), proxy("staff/", "app:1/", anyUser, backendHost)}, "http://www:80/ "},
 		"above a virtual host":      {[]string{proxy("www/", "app:1/", ownHost), admin(ownHost, anyUser)}, "unless that backend tells the hosts apart"},
 		"404 as the protection":     {[]string{api(), proxy("h/", "app:1/"), response("h/admin/", 404)}, "bypasses the refusal"},
 		"a response that is none":   {[]string{api(), proxy("h/", "app:1/"), response("h/admin/", 200)}, ""},
 		"403 for the public alone":  {[]string{proxy("staff/", "app:1/", anyUser, ownHost), proxy("h/", "app:1/", ownHost), response("h/admin/", 403)}, ""},
-		"WebSockets without a path": {[]string{"<accept>ws://h/live</accept><connect>ws://app:1/</connect><type>proxy</type>", admin(anyUser)}, ""},
+		"WebSockets without a path": {[]string{"<accept>ws://h/live</accept><connect>ws://app:1/</connect><type>proxy</type>" + ownRequest, admin(anyUser)}, ""},
+		"WebSockets with a path":    {[]string{"<accept>ws://h/live</accept><connect>ws://app:1/</connect><type>proxy</type>", admin(anyUser)}, "ws://h:80/live/admin/ bypasses"},
 		"replicas, once": {[]string{
 			"<accept>http://h/api/</accept><connect>http://a:1/</connect><connect>http://b:1/</connect><type>http.proxy</type>",
 			"<accept>http://h/admin/</accept><connect>http://a:1/admin/</connect><connect>http://b:1/admin/</connect><type>http.proxy</type>" + anyUser,
