@@ -194,8 +194,8 @@ func makeDirectory(g *Gateway, s *service) error {
 	o := directory.Options{
 		Dir: p.Directory, Welcome: p.WelcomeFile, Fallback: p.Fallback, ErrorPages: p.ErrorPages, RevalidateHTML: p.RevalidateHTML,
 		Indexes: p.Indexes, FollowLinks: p.FollowLinks, DotFiles: p.ServeDotfiles, Ranges: p.Range,
-		ExactValidators: true, Dates: registry.Lookup[directory.Dates](g.scope, nil),
-		MIME: s.conf.MIME, DropQuery: !s.conf.AcceptOptions.KeepQuery, Precompressed: s.conf.AcceptOptions.HTTPCompression,
+		Dates: registry.Lookup[directory.Dates](g.scope, nil),
+		MIME:  s.conf.MIME, DropQuery: !s.conf.AcceptOptions.KeepQuery, Precompressed: s.conf.AcceptOptions.HTTPCompression,
 		Logger: g.log.With("service", s.conf.Name), Unchecked: g.cfg.Inherited(), Secrets: builder{g}.secrets(),
 	}
 	for _, l := range p.Locations {

@@ -86,7 +86,7 @@ func upstreamOptions(s *service, g *Gateway) upstream.Options {
 		Policy: u.Policy, Sticky: u.Hash, Weights: u.Weights, Maximum: u.Maximum, Rate: u.Rate, Unpaced: u.Unpaced, ActiveChecks: u.HasActiveCheck(), Accepts: reload.IdentityOf(c).Accepts,
 		Handshakes: u.Handshakes, RetryStatus: u.RetryStatus, Redials: g.cfg.Gateway.BackendRedials, RetryDuration: u.RetryDuration,
 		ProbeInterval: u.Check.Interval, ProbeTimeout: backends.ProbeTimeout(c), ProbeFailures: u.Check.Failures, ProbePasses: u.Check.Passes,
-		DrainKeepsSessions: u.DrainKeepsSessions, RefuseUnhealthy: u.RefuseUnhealthy, ResendOnce: true, Resolver: g.names, Hosts: hosts,
+		DrainKeepsSessions: u.DrainKeepsSessions, RefuseUnhealthy: u.RefuseUnhealthy, Resolver: g.names, Hosts: hosts,
 		Cookie:  stickyCookie(&u.Cookie),
 		OnLimit: limitReporter(s.outcomes()),
 		Shared: upstream.Shared{

@@ -29,7 +29,6 @@ type endpointState struct {
 	nextLease atomic.Int64            // when the rate limit allows the next lease, in monotonic nanoseconds
 
 	longLivedTurn atomic.Uint64 // a second round-robin counter, used by the policy longLivedRoundRobin
-	nextViewLease atomic.Int64  // when the rate limit next admits a client of the internal WebSocket proxy, if limited separately
 
 	lastDrained atomic.Int64 // when the endpoint was last seen both drained and missing from DNS, in Unix nanoseconds
 
@@ -47,7 +46,6 @@ type endpointState struct {
 
 	// Every loop writes these for each client, so they share no cache line with the fields that it only reads.
 	leases atomic.Int64  // the lease counts, packed as a [slots] value
-	idle   atomic.Int64  // the number of idle keep-alive connections
 	turn   atomic.Uint64 // the round-robin counter: the endpoint with the lowest is next, and each pick adds turnUnit/weight
 	_      [56]byte
 }
@@ -84,19 +82,6 @@ func (e *Endpoint) addLeases(delta int64) {
 // ViewLeases returns how many of the endpoint's clients come through a proxy service, which decodes WebSocket frames;
 // see [View].
 func (e *Endpoint) ViewLeases() int { return slots(e.leases.Load()).framed() }
-
-// ReserveIdle counts one more idle keep-alive connection to e. If e already has limit idle connections, it counts
-// nothing and reports false.
-func (e *Endpoint) ReserveIdle(limit int) bool {
-	fits := e.idle.Add(1) <= int64(limit)
-	if !fits {
-		e.ReleaseIdle()
-	}
-	return fits
-}
-
-// ReleaseIdle decrements the count of idle keep-alive connections to e, when one is reused or closed.
-func (e *Endpoint) ReleaseIdle() { e.idle.Add(-1) }
 
 // isIn reports whether list contains e, or the endpoint that corresponds to e in another configuration's pool.
 func (e *Endpoint) isIn(list []*Endpoint) bool {

@@ -199,7 +199,7 @@ func (t *ranking) updateBound(i int) (changed bool) {
 // make the score worse: a slow start, the rate limit, connect throttling and consecutive errors.
 func (t *ranking) boundOf(e *Endpoint) (score, tieBreak uint64) {
 	b := e.Backend
-	isFull := b.pool.o.Maximum > 0 && e.Leases() >= b.pool.o.Maximum && !b.pool.view.SeparateLimits
+	isFull := b.pool.o.Maximum > 0 && e.Leases() >= b.pool.o.Maximum
 	if isFull || b.weight == 0 || e.isDown() || e.untested.Load() || e.Drained() {
 		return unavailable, 0
 	}

@@ -2,14 +2,13 @@ package upstream
 
 import (
 	"slices"
-	"sync/atomic"
 	"time"
 
 	"github.com/kzfast/kzfast/internal/util/monotonic"
 )
 
 // A slots packs two counts of an endpoint's leases: the total in the low 32 bits, and those with Request.Framed in the
-// high 32 bits. One compare-and-swap can then enforce either a shared or a separate maximum.
+// high 32 bits. One atomic operation can then update both.
 type slots int64
 
 // framedShift is the bit offset in [slots] of the count of leases with Request.Framed.
@@ -26,27 +25,9 @@ func (l *Lease) slot() int64 {
 	return 1
 }
 
-// isAtMaximum reports whether an endpoint with the connection counts s has reached the connection limit that applies to
-// l.
+// isAtMaximum reports whether an endpoint with the connection counts s has reached the connection limit of its pool.
 func (l *Lease) isAtMaximum(s slots) bool {
-	switch p := l.pool; {
-	case p.o.Maximum == 0:
-		return false
-	case !p.view.SeparateLimits:
-		return s.all() >= p.o.Maximum
-	case l.framed:
-		return s.framed() >= p.o.Maximum
-	default:
-		return s.all()-s.framed() >= p.o.Maximum
-	}
-}
-
-// rateClock returns the variable that holds when e's rate limit next admits a client like l, in monotonic nanoseconds.
-func (e *Endpoint) rateClock(l *Lease) *atomic.Int64 {
-	if l.framed && l.pool.view.SeparateLimits {
-		return &e.nextViewLease
-	}
-	return &e.nextLease
+	return l.pool.o.Maximum > 0 && s.all() >= l.pool.o.Maximum
 }
 
 // isFull reports whether e cannot take l now, because of its limit on connections, rate, concurrent connects or
@@ -59,10 +40,10 @@ func (e *Endpoint) isFull(l *Lease) bool {
 // isAtLimit reports whether the endpoint is at its connection limit or its rate limit for l.
 func (e *Endpoint) isAtLimit(l *Lease) bool {
 	o := &l.pool.o
-	if o.Maximum > 0 && l.isAtMaximum(slots(e.leases.Load())) {
+	if l.isAtMaximum(slots(e.leases.Load())) {
 		return true
 	}
-	return o.Rate > 0 && e.rateClock(l).Load() > monotonic.Nanos(time.Now().Add(rateBurst))
+	return o.Rate > 0 && e.nextLease.Load() > monotonic.Nanos(time.Now().Add(rateBurst))
 }
 
 // IsHeldByLimit reports whether a configured limit may be why the client has to wait: some healthy endpoint of the pool
@@ -90,9 +71,9 @@ func (e *Endpoint) reserve(l *Lease) bool {
 		e.leases.Add(-l.slot())
 		return false
 	}
-	for rate, clock := l.pool.o.Rate, e.rateClock(l); rate > 0; {
-		next := clock.Load()
-		if clock.CompareAndSwap(next, max(next, monotonic.Now())+int64(time.Second)/int64(rate)) {
+	for rate := l.pool.o.Rate; rate > 0; {
+		next := e.nextLease.Load()
+		if e.nextLease.CompareAndSwap(next, max(next, monotonic.Now())+int64(time.Second)/int64(rate)) {
 			break
 		}
 	}
@@ -143,7 +124,7 @@ func (w *waiter) needsSlotOf(holder *Lease) bool {
 	l := &w.lease
 	p, e := l.pool, holder.endpoint
 	switch {
-	case !l.isAtMaximum(slots(e.leases.Load())), p.view.SeparateLimits && l.framed != holder.framed:
+	case !l.isAtMaximum(slots(e.leases.Load())):
 		return false
 	case l.IsSticky():
 		if c, stays := p.searchPinned(p.current(), l); stays || p.o.Policy == Hash {

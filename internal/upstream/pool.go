@@ -29,8 +29,6 @@ type Options struct {
 	RetryStatus []int
 	// DrainKeepsSessions lets sticky sessions keep using a drained endpoint; see [Drain].
 	DrainKeepsSessions bool
-	// ResendOnce allows a failed request to be resent only once; see [Pool.MayResend].
-	ResendOnce bool
 	// Redials is how many times a refused connection is dialed again before its endpoint is marked down; see retry.go.
 	Redials int
 	// RetryDuration is how long a client waits while every endpoint refuses connections; see hold.go.

@@ -32,8 +32,8 @@ func (l *Lease) Responded(status int) {
 }
 
 // RetryElsewhere reports whether a request should be retried at another endpoint because status is in
-// Options.RetryStatus. If so, it releases the lease, and the caller must start a new attempt. The caller must have
-// checked [Pool.MayResend]. Sticky clients are never moved.
+// Options.RetryStatus. If so, it releases the lease, and the caller must start a new attempt. A request is resent at most
+// once, which the caller must check. Sticky clients are never moved.
 func (l *Lease) RetryElsewhere(status int) bool {
 	isAlternative := func(e *Endpoint) bool {
 		return !e.isSameServer(l.endpoint) && !e.isDown() && !e.Drained() && !l.retry.hasSkipped(e)
@@ -93,11 +93,7 @@ func (s *errorStreak) isSkipped(p *Pool) bool {
 	return n > 1 && p.picks.Load()-last < min(n-1, maxSkippedRounds)*uint64(len(p.resolved.Load().endpoints))
 }
 
-// MayResend reports whether a failed request or handshake may be sent again. isResend is true if it has been resent
-// before. A failed connect does not count as sending.
-func (p *Pool) MayResend(isResend bool) bool { return !isResend || !p.o.ResendOnce }
-
 // ResendsElsewhere reports whether a request that failed on a reused connection should be resent to a different
-// endpoint. That is safer if only one resend is allowed, since the server may be shutting down. [InOrder] is exempt,
+// endpoint. That is safer for the only resend, since the server may be shutting down. [InOrder] is exempt,
 // because a closed idle connection is no reason to use a standby.
-func (p *Pool) ResendsElsewhere() bool { return p.o.ResendOnce && p.o.Policy != InOrder }
+func (p *Pool) ResendsElsewhere() bool { return p.o.Policy != InOrder }

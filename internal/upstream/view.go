@@ -14,9 +14,6 @@ import (
 type View struct {
 	Owner any      // the WebSocket proxy service, which Lease.Owner returns for that proxy's clients
 	URIs  []string // the proxy's URI for each backend of the pool
-	// SeparateLimits gives the WebSocket proxy its own connection and rate limits, of the same size as the
-	// http.proxy's.
-	SeparateLimits bool
 }
 
 // SetView shares the pool with a second service, the internal WebSocket proxy that v describes. It must be called
@@ -98,7 +95,7 @@ func (l *Lease) URI() string {
 }
 
 // mayServeOtherKind reports whether a queued client of the other service that shares the pool (see [View]) could get an
-// endpoint, although the waiter blocked could not. The two services can have separate limits, and differ in whether
+// endpoint, although the waiter blocked could not. The two services differ in whether
 // they accept an endpoint that is down. The caller must hold q.mu.
 func (q *waitQueue) mayServeOtherKind(blocked *waiter) bool {
 	if !blocked.lane.isMixed() {

@@ -80,7 +80,7 @@ func TestRecoveryOfForwardAuth(t *testing.T) {
 	testkit.Slow(t)
 	timeout := 5 * time.Second
 	clients := func(r *rig) recovery.Attempt {
-		server, _ := r.httpHandler("http", httpproxy.Options{ResponseTimeout: timeout, Upstream: upstream.Options{ResendOnce: true}})
+		server, _ := r.httpHandler("http", httpproxy.Options{ResponseTimeout: timeout})
 		return r.clients(&front.Route{
 			Handler:     httpadapter.New(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}), httpadapter.Options{}),
 			ForwardAuth: &front.ForwardAuth{ID: "auth", Send: server.Subrequest, Target: []byte("/"), Timeout: 2*timeout + time.Second},

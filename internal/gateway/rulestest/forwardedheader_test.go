@@ -20,7 +20,7 @@ func TestForwardedHeaderIsSentOrRemovedOnEveryPath(t *testing.T) {
 						"handshake": c.socket("/", sent).response().Header.Get("Seen"),
 						"request":   c.request("/", sent).response().Header.Get("Seen"),
 					} {
-						want := value == "send" && (kind == "request" || !m.isSeparate) // a separate proxy never sends it
+						want := value == "send"
 						if strings.Contains(seen, "Forwarded:[") != want || !strings.Contains(seen, "X-Forwarded-For:["+loopback+"]") {
 							t.Errorf("%s: a %s with %q arrives with %s", value, kind, sent, seen)
 						}

@@ -25,14 +25,12 @@ import (
 // A socketMode is one way for an http.proxy to serve WebSockets.
 type socketMode struct {
 	name, properties string
-	isSeparate       bool // they have limits and header rules of their own
 }
 
 var socketModes = []socketMode{
-	{"plain", "", false},
-	{"grace", element("kz:client.grace", "1 min"), false},
-	{"handover", element("kz:handover", "restart"), true},
-	{"handover-shared", element("kz:handover", "restart") + element("kz:handover.websockets", "shared"), false},
+	{"plain", ""},
+	{"grace", element("kz:client.grace", "1 min")},
+	{"handover", element("kz:handover", "restart")},
 }
 
 // A poolCell is an http.proxy named app with two replicas.

@@ -1,7 +1,6 @@
 package rulestest
 
 import (
-	"fmt"
 	"net/http"
 	"strings"
 	"testing"
@@ -73,35 +72,19 @@ func sharesMaximum(c *poolCell) {
 	c.start(element("kz:connect.maximum", "1"))
 	request := c.request("/hold")
 	first := request.replica()
-	if c.mode.isSeparate {
-		c.wantAt(c.socket("/"), first)
-	}
 	socket := c.socket("/")
 	c.wantAt(socket, c.other(first))
 	waiter := c.socket("/")
 	c.awaitWaiting(1)
-	if !c.mode.isSeparate {
-		request.leave()
-		c.wantAt(waiter, first)
-		return
-	}
-	c.wantAt(c.request("/hold"), c.other(first))
-	behind := c.request("/hold")
-	c.awaitWaiting(2)
 	request.leave()
-	c.wantAt(behind, first)
-	socket.leave()
-	c.wantAt(waiter, c.other(first))
+	c.wantAt(waiter, first)
 }
 
 func sharesRate(c *poolCell) {
 	c.start(element("kz:connect.rate", "1"))
 	began := time.Now()
 	first, second := c.request("/").replica(), c.socket("/").replica()
-	if c.mode.isSeparate && second != first {
-		c.t.Error("a request has used up the rate of the WebSockets")
-	}
-	if took := time.Since(began); !c.mode.isSeparate && second == first && took < 900*time.Millisecond {
+	if took := time.Since(began); second == first && took < 900*time.Millisecond {
 		c.t.Errorf("a backend got two clients in %v", took)
 	}
 }
@@ -130,9 +113,6 @@ func survivesDroppedHandshake(c *poolCell) {
 func sharesPins(c *poolCell) {
 	c.start(element("kz:connect.policy", "hash"), element("kz:connect.hash", "cookie:sid"))
 	logins := []func(string, ...string) *poolClient{c.request, c.request, c.socket, c.socket}
-	if c.mode.isSeparate { // the cookies of a handshake pass unchanged
-		logins = logins[:2]
-	}
 	for _, login := range logins {
 		first, cookies := login("/login"), "Cookie: "
 		for _, cookie := range first.response().Cookies() {
@@ -154,10 +134,6 @@ func sharesForwarding(c *poolCell) {
 	for _, use := range []string{"inject", "ignore", "exclude"} {
 		c.reload(c.service(element("use-forwarded", use), element("rewrite-cookie-path", "enabled")))
 		page, socket := c.request("/login", sent...).response().Header, c.socket("/login", sent...).response().Header
-		if c.mode.isSeparate {
-			page.Set("Seen", fmt.Sprintf("map[X-Forwarded-For:[192.0.2.1, %s] X-Forwarded-Host:[%s] X-Forwarded-Proto:[http]]", loopback, c.front))
-			page.Set("Set-Cookie", "sid=1; Path=/")
-		}
 		for _, name := range []string{"Seen", "Set-Cookie"} {
 			if got, want := socket.Get(name), page.Get(name); got != want {
 				c.t.Errorf("%s: %s of a WebSocket is %s, want %s", use, name, got, want)

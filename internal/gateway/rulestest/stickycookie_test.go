@@ -39,7 +39,6 @@ var (
 		{"upgrade", "http.proxy", "http", "http", true, "", ""},
 		{"upgrade-grace", "http.proxy", "http", "http", true, socketModes[1].properties, ""},
 		{"upgrade-handover", "http.proxy", "http", "http", true, socketModes[2].properties, ""},
-		{"upgrade-handover-shared", "http.proxy", "http", "http", true, socketModes[3].properties, ""},
 		{"request-buffered", "http.proxy", "http", "http", false, element("kz:request.buffer", "1k"), ""},
 		{"request-redirected", "http.proxy", "http", "http", false, "", element("http.maximum.redirects", "1")},
 		{"proxy-grace", "proxy", "ws", "ws", true, socketModes[1].properties, forwardsRequest},

@@ -113,7 +113,7 @@ func (h *Handler) precondition(c conditions, f *file) int {
 		}
 		return 0
 	}
-	if since, ok := c.date("If-Modified-Since"); ok && f.isDateUnique() && (second.Equal(since) || second.Before(since) && !h.exactValidators) {
+	if since, ok := c.date("If-Modified-Since"); ok && f.isDateUnique() && second.Equal(since) { // An older date means a rollback.
 		return http.StatusNotModified
 	}
 	return 0

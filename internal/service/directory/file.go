@@ -49,8 +49,8 @@ func (h *Handler) setSum(f *file, sum uint64) {
 	f.sum = sum
 	f.tag = f.entityTag()
 	f.isDateReused = h.dates.record(h.dir, f)
-	// Make the ETag strong if Last-Modified is unusable, because a client needs one of the two to resume a download.
-	if h.ranges && (h.exactValidators || f.modified == nil || f.isAfter(h.now())) && !h.maySendCompressed(f) {
+	// Make the ETag strong so that a client can resume a download by it.
+	if h.ranges && !h.maySendCompressed(f) {
 		f.tag = f.tag[len(weakPrefix):]
 	}
 }

@@ -90,10 +90,6 @@ type Options struct {
 	// RevalidateHTML gives Cache-Control: no-cache to HTML files that no location matches.
 	RevalidateHTML bool
 
-	// ExactValidators answers If-Modified-Since with 304 only for the file's own date, and gives strong tags to all
-	// files that are served in ranges and never compressed.
-	ExactValidators bool
-
 	// Dates notices files that change and keep their date; nil notices none.
 	Dates *Dates
 
@@ -139,10 +135,9 @@ type Handler struct {
 	now        func() time.Time
 	disk       *httpadapter.Adapter // runs ServeHTTP
 
-	precompressed   bool
-	revalidateHTML  bool
-	exactValidators bool
-	dates           *Dates
+	precompressed  bool
+	revalidateHTML bool
+	dates          *Dates
 
 	options Options
 	observe func(file string, err error) // see Observed
@@ -156,7 +151,7 @@ func New(o Options) (*Handler, error) {
 		welcome: o.Welcome, fallback: o.Fallback, errorPages: o.ErrorPages,
 		indexes: o.Indexes, dotFiles: o.DotFiles, ranges: o.Ranges, dropQuery: o.DropQuery,
 		mime: o.MIME, memory: o.Memory, layout: o.Layout, now: o.now, precompressed: o.Precompressed, revalidateHTML: o.RevalidateHTML,
-		exactValidators: o.ExactValidators, dates: o.Dates, options: o,
+		dates: o.Dates, options: o,
 	}
 	h.disk = httpadapter.New(h, httpadapter.Options{MaxConcurrent: maxConcurrent, Header: h.needsHeader, NoClient: true, Layout: o.Layout})
 	if h.now == nil {

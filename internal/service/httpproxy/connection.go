@@ -343,7 +343,7 @@ func (c *connection) Drained() {
 func (c *connection) Timeout() {
 	switch {
 	case c.requester == nil:
-		c.onIdleTimeout()
+		c.Evict()
 	case c.req.expectsContinue:
 		c.req.expectsContinue, c.req.continueSent = false, true
 		c.rc.Inform(100, []byte("Continue"), nil)

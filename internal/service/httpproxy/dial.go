@@ -123,7 +123,7 @@ func (c *connection) OnUnserved(err error) {
 
 // reuseIdle sends the request on an idle connection to the leased endpoint, and reports false if there is none.
 func (c *connection) reuseIdle() bool {
-	if c.requester.IsRetry() || c.req.refusals+c.req.resends > 0 || !c.lease.Admission().MayReuse() {
+	if c.requester.IsRetry() || c.req.refusals > 0 || c.req.isResent || !c.lease.Admission().MayReuse() {
 		return false
 	}
 	idle := c.h.idle(c.pool, c.lease.Endpoint(), c.isCall(), c.requester, c.req.noRetry)
@@ -225,22 +225,19 @@ func (c *connection) CanRetry() bool {
 	return c.requester == nil || !c.req.noRetry && !c.responding && c.mayResend()
 }
 
-// mayResend reports whether a request that got no response may be sent again. A request that was already retried
-// because of a response status is not, since the two kinds of retry are counted separately and must not add up.
+// mayResend reports whether a request that a backend may have received can be sent again. That happens at most once,
+// whether it got no response or a status that asks for a retry.
 func (c *connection) mayResend() bool {
-	return c.req.resends == 0 && c.h.upstreams.MayResend(c.requester.IsRetry())
+	return !c.req.isResent && !c.requester.IsRetry()
 }
-
-// maxResends limits how often a request is retried because of a response status.
-const maxResends = 2
 
 // retryElsewhere retries the request at another endpoint if status is configured for that, and reports whether it did.
 func (c *connection) retryElsewhere(status int) bool {
 	canRepeat := len(c.requestHead) > 0 && !c.req.noRetry && c.private == nil && c.redirect == nil && !c.isHTTP2()
-	if !canRepeat || c.requester.IsRetry() || c.req.resends == maxResends || !c.h.upstreams.MayResend(c.req.resends > 0) || !c.lease.RetryElsewhere(status) {
+	if !canRepeat || !c.mayResend() || !c.lease.RetryElsewhere(status) {
 		return false
 	}
-	c.req.resends++
+	c.req.isResent = true
 	c.logAttempt(c.lease.Err())
 	c.closeSocket(session.Transport.Close)
 	c.socket, c.early = socket{}, buffers.Clone(c.requestHead)

@@ -117,8 +117,6 @@ type Options struct {
 	// KeepAliveConnections limits the idle connections of all loops together. With 0, only the process-wide limit
 	// applies.
 	KeepAliveConnections int
-	// KeepAlivePerAddress limits the connections to one endpoint that stay idle for a second or more; 0 is no limit.
-	KeepAlivePerAddress int
 	// Resources returns the limits that idle connections share. It is a function because the loops may start after New.
 	Resources func() Resources
 

@@ -67,17 +67,11 @@ type poolEntry struct {
 	isIdle           bool
 	older, newer     *connection
 	process, service transport.IdleEntry
-	reserved         bool // The connection counts against Options.KeepAlivePerAddress.
 }
 
 // freshTime is how long a connection may have been idle for a request that must not be sent twice, unless the backend
 // has announced its timeout: some servers close idle connections after two seconds.
 const freshTime = time.Second
-
-// surplusTime is how long a connection stays idle before it counts against Options.KeepAlivePerAddress, so that busy
-// connections never touch that shared counter. Allowing for timer delay, connections above the limit last at most a
-// second.
-const surplusTime = 800 * time.Millisecond
 
 // newServiceBudget returns the budget for o.KeepAliveConnections, or nil if that sets no limit.
 func newServiceBudget(o *Options) *transport.IdleBudget {
@@ -178,11 +172,7 @@ func (p *idlePool) put(c *connection) {
 		e.older.entry.newer = c
 	}
 	e.stack.newest, e.isIdle = c, true
-	if c.needsReservation() {
-		c.t.SetTimeout(surplusTime)
-	} else {
-		c.t.SetTimeout(c.idleTimeout)
-	}
+	c.t.SetTimeout(c.idleTimeout)
 	c.h.o.Resources().IdleBudget().Add(c.w.Index, &e.process, c, c.since)
 	if b := c.h.idleBudget; b != nil {
 		b.Add(c.w.Index, &e.service, c, c.since)
@@ -201,24 +191,6 @@ func (p *idlePool) newEntry(key idleKey) *poolEntry {
 	}
 	s.conns++
 	return &poolEntry{stack: s}
-}
-
-// needsReservation reports whether c must still be counted against Options.KeepAlivePerAddress to stay idle beyond
-// surplusTime.
-func (c *connection) needsReservation() bool {
-	return c.h.o.KeepAlivePerAddress > 0 && c.idleTimeout > surplusTime && !c.entry.reserved
-}
-
-// onIdleTimeout closes the idle connection c. If only surplusTime has passed and the endpoint's idle limit has room, c
-// stays until its idle timeout instead.
-func (c *connection) onIdleTimeout() {
-	left := c.idleTimeout - c.w.Loop.Now().Sub(c.since)
-	if left <= 0 || !c.needsReservation() || !c.lease.Endpoint().ReserveIdle(c.h.o.KeepAlivePerAddress) {
-		c.Evict()
-		return
-	}
-	c.entry.reserved = true
-	c.t.SetTimeout(left)
 }
 
 // leavePool removes c from its idle stack and the idle budgets, if it was ever pooled.
@@ -249,10 +221,7 @@ func (e *poolEntry) unlink() {
 	} else {
 		e.stack.newest = e.older
 	}
-	if e.reserved {
-		e.stack.key.endpoint.ReleaseIdle()
-	}
-	e.isIdle, e.older, e.newer, e.reserved = false, nil, nil, false
+	e.isIdle, e.older, e.newer = false, nil, nil
 }
 
 // closeIdle closes the idle connections to the endpoints that match, some in each turn of the loop.

@@ -22,7 +22,7 @@ type requestInfo struct {
 	noRetry         bool      // The request must not be sent twice.
 	grpc            bool      // The request is a gRPC call.
 	refusals        uint8     // refusals counts how often a gRPC backend has refused the call.
-	resends         uint8     // resends counts the retries because of a response status.
+	isResent        bool      // The request has been retried because of a response status.
 	hasToken        bool      // The client's subprotocols included a login token.
 	upgrade         string    // upgrade lists the protocols that the backend may switch to, or is empty.
 	key             string    // key is the Sec-WebSocket-Key, or "" unless there is exactly one.

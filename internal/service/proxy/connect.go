@@ -35,7 +35,7 @@ func (p *pair) isConnected() bool { return p.state == stateConnected }
 // of the client's address.
 func (s *Service) requestOf(client netip.Addr, req *session.Request) (r upstream.Request) {
 	r = s.upstreams.RequestOf(client, req)
-	r.NewSession = r.NewSession && (s.followsHTTPProxy() || s.o.Upstream.Sticky.IsSetIn101)
+	r.NewSession = r.NewSession && (!s.ownsPool() || s.o.Upstream.Sticky.IsSetIn101)
 	r.Framed = true
 	return r
 }
@@ -286,7 +286,7 @@ func (p *pair) countSend(ch session.Dialed) {
 // keeps trying, because giving up would end its session.
 func (p *pair) mayResend() bool {
 	isHandedOver := p.handover != nil && p.handover.moved
-	return isHandedOver || p.s.upstreams.MayResend(p.sends > 1)
+	return isHandedOver || p.sends <= 1
 }
 
 // logAttempt records the finished dial in the access log. err is nil unless the dial failed.

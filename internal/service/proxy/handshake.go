@@ -50,7 +50,7 @@ func (s *Service) ForwardHandshake(w *session.Worker, r *session.Request, respon
 	if !r.WaitingSince.IsZero() {
 		q.since -= max(time.Since(r.WaitingSince), 0)
 	}
-	if s.followsHTTPProxy() {
+	if !s.ownsPool() {
 		q.rewrite = s.o.HTTPProxy.ResponseRewriter(w, r)
 	}
 	p := &pair{s: s, w: w, deflate: r.Deflate, handshake: q}

@@ -40,7 +40,7 @@ func (s *Service) openPool() *upstream.Pool {
 		o.State, o.Owner = s.upstream, s
 		return upstream.New(backends, o, s.o.Logger)
 	}
-	view := upstream.View{Owner: s, SeparateLimits: s.o.Separate}
+	view := upstream.View{Owner: s}
 	for _, t := range s.o.Targets {
 		view.URIs = append(view.URIs, t.URI)
 	}
@@ -49,10 +49,6 @@ func (s *Service) openPool() *upstream.Pool {
 }
 
 func (s *Service) ownsPool() bool { return s.o.HTTPProxy == nil }
-
-// followsHTTPProxy reports whether WebSocket handshakes follow the header rules of the HTTP proxy that shares the
-// backend pool.
-func (s *Service) followsHTTPProxy() bool { return s.o.HTTPProxy != nil && !s.o.Separate }
 
 // stats returns the statistics of the service's own connections, by target.
 func (s *Service) stats() (list []*upstream.Stats) {

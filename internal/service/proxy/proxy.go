@@ -76,9 +76,8 @@ type Options struct {
 	// Upstream says how a client's backend is chosen.
 	Upstream upstream.Options
 	// HTTPProxy, if set, is the http.proxy whose backend pool the service shares. The pool's backends must be the
-	// Targets. That proxy's limits and header rules apply too, unless Separate is set.
+	// Targets. That proxy's limits and header rules apply too.
 	HTTPProxy HTTPProxy
-	Separate  bool
 }
 
 // A Service is a proxy service in one configuration. It is immutable but for its [State].
