@@ -3,9 +3,11 @@ package front
 import (
 	"errors"
 	"net/http"
+	"net/netip"
 	"slices"
 	"time"
 
+	"github.com/kzfast/kzfast/internal/httpproto/headers"
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/httpproto/origin"
 	"github.com/kzfast/kzfast/internal/session/clientlimit"
@@ -105,10 +107,20 @@ var errUntrusted = errors.New("the client's certificate is not from a CA that th
 
 // checkNetwork applies kz:client.allow and kz:client.deny.
 func checkNetwork(_ *Worker, req *request) verdict {
-	if limits := req.route.Options.Clients; limits != nil {
-		if option := limits.Denies(req.Client.RemoteAddr().Addr()); option != clientlimit.None {
-			return req.refuse(Refusal{Reason: NetworkDenied, Option: option})
+	limits := req.route.Options.Clients
+	if limits == nil {
+		return admitted
+	}
+	option := limits.Denies(req.Client.RemoteAddr().Addr())
+	if option == clientlimit.None && req.Head != nil && req.Client.Peer().IsUnvouchedRelay() {
+		// The address that a member without a key reports may be forged, so it can only count against the client.
+		reported, _ := req.Head.Header(headers.ForwardedFor)
+		if addr, err := netip.ParseAddr(string(reported)); err == nil {
+			option = limits.Denies(addr)
 		}
+	}
+	if option != clientlimit.None {
+		return req.refuse(Refusal{Reason: NetworkDenied, Option: option})
 	}
 	return admitted
 }

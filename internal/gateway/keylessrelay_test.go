@@ -3,10 +3,12 @@ package gateway
 import (
 	"bufio"
 	"fmt"
+	"net"
 	"net/http"
 	"strings"
 	"testing"
 
+	"github.com/kzfast/kzfast/internal/front"
 	"github.com/kzfast/kzfast/internal/testutil/freeport"
 )
 
@@ -24,11 +26,15 @@ func withClientRule(services, rule string) string {
 // upgradeFrom sends a handshake from an address to the first member's balancer.
 func (p *pair) upgradeFrom(from string) int {
 	p.t.Helper()
-	c := dialFrom(p.t, from, hostPort(p.ips[0], p.port))
-	fmt.Fprintf(c, "GET /echo HTTP/1.1\r\nHost: %s\r\n%s\r\n\r\n", p.front, strings.Join(upgradeHeaders, "\r\n"))
+	return upgradeOn(p.t, dialFrom(p.t, from, hostPort(p.ips[0], p.port)), p.front, upgradeHeaders)
+}
+
+func upgradeOn(t *testing.T, c net.Conn, host string, lines []string) int {
+	t.Helper()
+	fmt.Fprintf(c, "GET /echo HTTP/1.1\r\nHost: %s\r\n%s\r\n\r\n", host, strings.Join(lines, "\r\n"))
 	r, err := http.ReadResponse(bufio.NewReader(c), nil)
 	if err != nil {
-		p.t.Fatal(err)
+		t.Fatal(err)
 	}
 	return r.StatusCode
 }
@@ -55,6 +61,26 @@ func TestKeylessRelayObeysNetworkLists(t *testing.T) {
 				}
 			}
 		})
+	}
+}
+
+// The entry member cannot apply a rule that its own file lacks.
+func TestKeylessRelayObeysNetworkListsOfTheServingMember(t *testing.T) {
+	t.Parallel()
+	p := newPairOf(t, [2]string{"127.0.67.9", "127.0.67.10"}, func(i int, services string) string {
+		return withClientRule(services, []string{"", "<kz:client.allow>" + relayInsider + "</kz:client.allow>"}[i])
+	})
+	p.connectUntilEachServes(2, func() { p.upgradeFrom(relayInsider) })
+	served := p.gs[1].services.served()
+	eventually(t, "an outsider is relayed, and refused", func() bool { return p.upgradeFrom(relayOutsider) == http.StatusForbidden })
+	if n := p.gs[1].services.served() - served; n > 0 {
+		t.Errorf("the member with the rule serves %d outsiders", n)
+	}
+
+	c := dialFrom(t, relayOutsider, hostPort(p.ips[1], p.port))
+	lines := with(upgradeHeaders, front.RelayedClient+": none", "X-Forwarded-For: "+relayInsider)
+	if status := upgradeOn(t, c, hostPort(p.ips[1], p.port), lines); status != http.StatusForbidden {
+		t.Errorf("an outsider that claims to relay an insider gets %d, want 403", status)
 	}
 }
 
