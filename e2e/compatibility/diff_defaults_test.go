@@ -81,13 +81,12 @@ func defaultsOf(t *testing.T, program string) results {
 	return defaults
 }
 
-// changedDefaults changes three defaults without a version: one that clients see, one that only backends see, and a timeout.
-// It also changes one of version 1.5.
+// changedDefaults changes a default that clients see, one that only backends see, a timeout and a count.
 var changedDefaults = []harness.Change{
-	{File: "conf/directory.go", Before: `oneOf("kz:range", "off"`, After: `oneOf("kz:range", "on"`},
+	{File: "conf/directory.go", Before: `oneOf("kz:range", "on"`, After: `oneOf("kz:range", "off"`},
 	{File: "conf/httpproxy.go", Before: `oneOf("use-forwarded", "ignore"`, After: `oneOf("use-forwarded", "inject"`},
 	{File: "conf/httpproxy.go", Before: `"kz:response.timeout", Interval, "60 s"`, After: `"kz:response.timeout", Interval, "61 s"`},
-	{File: "conf/gateway.go", Before: `since(KzfastFile, "3"`, After: `since(KzfastFile, "4"`},
+	{File: "conf/gateway.go", Before: `"kz:drain.failure.threshold", Integer, "3"`, After: `"kz:drain.failure.threshold", Integer, "4"`},
 }
 
 // The comparison fails when a default is changed.
@@ -97,7 +96,7 @@ func TestReleasesLaterDefaultsAreCaught(t *testing.T) {
 	buildThenParallel(t, withBreakingChanges)
 	for subject, wanted := range map[string][]string{
 		optionDefaults:      {"/kz:range", "/use-forwarded", "/kz:response.timeout", "/kz:drain.failure.threshold"},
-		"static files":      {"is: `status 206"},
+		"static files":      {"was: `status 206"},
 		"stripped prefixes": {"backend X-Forwarded-For: 127.0.0.1"},
 	} {
 		t.Run(subject, func(t *testing.T) {

@@ -32,6 +32,9 @@ func (g *generator) resumableSocket() *resume.SocketSnapshot {
 	k := random[resume.SocketSnapshot](g.sample)
 	k.MoreFlags &= endDue
 	k.Receiver, k.Out, k.Flags = g.life(g.pair("ws", g.dialedWebSocket())), g.replayBuffer(), opening|paused
+	if len(k.Out.Records) == 0 { // only saved bytes can be unsent
+		k.Unsent = 0
+	}
 	k.Inbox = replay.AppendRecord(nil, &wsproto.Frame{Op: wsproto.OpText, Fin: true}).B
 	k.InboxWaiting, k.InboxWhole = len(k.Inbox), len(k.Inbox)
 	if k.Link != nil {
