@@ -77,8 +77,6 @@ type runFlags struct {
 	verbose, timestamps   bool
 	rehearsal             int // format of the state that a reload would hand over; 0 runs a gateway
 
-	variables map[string]string // of the environment, that have set flags
-
 	// generate puts the configuration of a gateway without a file into o, and returns its name. It is nil with a file.
 	generate func(o *conf.Options) (name string, err error)
 }

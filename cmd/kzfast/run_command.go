@@ -48,7 +48,7 @@ Management commands, reloads and upgrades work without a file too. Flags, the en
 standard input are read once: to change them, restart the gateway.`
 
 func newRun() *cobra.Command {
-	f := runFlags{timestamps: true, variables: make(map[string]string)}
+	f := runFlags{timestamps: true}
 	var reading configFlags
 	var plan filelessFlags
 	cmd := &cobra.Command{
@@ -59,7 +59,7 @@ func newRun() *cobra.Command {
 			if len(args) > 0 {
 				return strayArgument(args[0])
 			}
-			if err := readEnvironment(cmd, f.variables); err != nil {
+			if err := readEnvironment(cmd); err != nil {
 				return err
 			}
 			o, err := reading.options()
@@ -121,7 +121,7 @@ func strayArgument(arg string) error {
 // readEnvironment sets each flag that the command line omits from its environment variable, and records the variables
 // used in taken. If the command line selects either a file or a generated configuration, the variables for the other
 // are ignored. The variables of extraFlags are read only for a generated configuration.
-func readEnvironment(cmd *cobra.Command, taken map[string]string) error {
+func readEnvironment(cmd *cobra.Command) error {
 	flags := cmd.Flags()
 	names := []string{"log", "pprof", "verbose", "strict", "data-dir", "member"}
 	if !slices.ContainsFunc(basicFlags, flags.Changed) {
@@ -130,15 +130,14 @@ func readEnvironment(cmd *cobra.Command, taken map[string]string) error {
 	if !flags.Changed("config") {
 		names = append(names, basicFlags...)
 	}
-	if err := readVariables(cmd, names, taken); err != nil || !slices.ContainsFunc(planFlags, flags.Changed) {
+	if err := readVariables(cmd, names); err != nil || !slices.ContainsFunc(planFlags, flags.Changed) {
 		return err
 	}
-	return readVariables(cmd, extraFlags, taken)
+	return readVariables(cmd, extraFlags)
 }
 
-// readVariables sets each named flag that the command line omits from its environment variable, and records the
-// variable in taken.
-func readVariables(cmd *cobra.Command, names []string, taken map[string]string) error {
+// readVariables sets each named flag that the command line omits from its environment variable.
+func readVariables(cmd *cobra.Command, names []string) error {
 	for _, name := range names {
 		value := strings.TrimSpace(os.Getenv(variableOf(name)))
 		if value == "" || cmd.Flags().Changed(name) {
@@ -147,7 +146,6 @@ func readVariables(cmd *cobra.Command, names []string, taken map[string]string) 
 		if err := setFromText(cmd, name, value); err != nil {
 			return fmt.Errorf("%s: %w", variableOf(name), err)
 		}
-		taken[variableOf(name)] = value
 	}
 	return nil
 }

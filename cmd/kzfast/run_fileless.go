@@ -49,10 +49,10 @@ func (f *filelessFlags) configure(o *conf.Options, notes io.Writer) (name string
 		return "", errors.New("--firewall needs two gateways that share a key; write their files with 'kzfast new --firewall', and run each with --config")
 	}
 	p := &setup.Plan{Wildcard: true, KeyInEnvironment: conf.ClusterKeyText() != ""}
-	if f.notes, err = f.completeRepeated(p); err != nil {
+	if err := f.complete(p); err != nil {
 		return "", err
 	}
-	f.notes = append(f.notes, port80Notes(p)...)
+	f.notes = port80Notes(p)
 	member, err := memberOf(p, o.Define["member"])
 	if err != nil {
 		return "", err

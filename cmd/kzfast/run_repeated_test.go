@@ -62,10 +62,6 @@ func TestNotesOfRun(t *testing.T) {
 	}{
 		{newFlags{fronts: list{":8080", ":9090"}}, "flags-0.0.0.0-9090", ""},
 		{newFlags{fronts: list{"ws://a.test", "ws://b.test"}}, "flags-a.test-80", ""},
-		{newFlags{fronts: list{"wss://a.test:81", "ws://a.test:81"}}, "flags-a.test-81", "ignoring --front wss://a.test:81"},
-		{newFlags{fronts: list{"b.test:81", "a.test:81"}, certificates: list{pem, pem}}, "flags-a.test-81", "ignoring --front b.test:81"},
-		{newFlags{fronts: list{"a.test:81"}, certificates: list{"gone.pem", pem}}, "flags-a.test-81", "ignoring --certificate gone.pem"},
-		{newFlags{pages: list{"none", "https://a.test", "https://a.test"}}, "flags-localhost-8000", "ignoring --pages none"},
 		{newFlags{fronts: list{"a.test"}, certificates: list{pem}}, "flags-a.test-443", "add --no-redirect"},
 		{newFlags{fronts: list{"a.test"}, certificates: list{pem}, noRedirect: true}, "flags-a.test-443", ""},
 	} {

@@ -230,7 +230,7 @@ func (rc *requestContext) Switch(reason []byte, fields []http1.Field, server ses
 		rc.frames.state, counted = passOpen, session.Frames
 		rc.clientFrames = new(wsproto.Cursor)
 	}
-	rc.frames.signals = rc.frames.signals.negotiate(fields, first, rc.w.options.Heartbeats && !rc.w.noHeartbeats.Load())
+	rc.frames.signals = rc.frames.signals.negotiate(fields, first, rc.w.options.Heartbeats)
 	rc.expiry.arm(rc, &rc.Entry, 0)
 	x := rc.x
 	rc.w.Out = appendHead(rc.w.Out[:0], 101, reason, rc.withRenewed(fields))

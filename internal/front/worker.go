@@ -118,10 +118,9 @@ type Worker struct {
 	wse       wseHandler
 	extended  extendedHandler
 
-	redirects    redirectRate
-	newConns     atomic.Int32 // newConns counts the connections that have not sent a request yet.
-	holding      atomic.Bool  // New requests for HTTP handlers are delayed for a binary upgrade. See Hold.
-	noHeartbeats atomic.Bool
+	redirects redirectRate
+	newConns  atomic.Int32 // newConns counts the connections that have not sent a request yet.
+	holding   atomic.Bool  // New requests for HTTP handlers are delayed for a binary upgrade. See Hold.
 }
 
 // scratch holds a worker's reusable temporaries, which save allocations. Their contents are valid only during one call.
