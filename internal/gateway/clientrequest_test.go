@@ -122,7 +122,7 @@ func TestBackEndIsAskedWhatTheClientAsks(t *testing.T) {
 	}
 	for name, want := range map[string]string{
 		"Cookie": "session=1; theme=dark", "Authorization": "Bearer t", "Origin": "http://" + at, "User-Agent": "browser/1", "Accept-Language": "de",
-		"X-Forwarded-For": "192.0.2.1, 127.0.0.1", "X-Forwarded-Proto": "http", "X-Forwarded-Host": at, "X-Mine": "1", "Sec-WebSocket-Protocol": "a, b",
+		"X-Forwarded-For": "127.0.0.1", "X-Forwarded-Proto": "http", "X-Forwarded-Host": at, "X-Mine": "1", "Sec-WebSocket-Protocol": "a, b",
 		"X-Hop": "", "Forwarded": "", "X_forwarded_host": "", "Kz-Redirect": "", "Sec-WebSocket-Version": "13",
 	} {
 		if got := strings.Join(q.Header.Values(name), " | "); got != want {

@@ -13,6 +13,8 @@ import (
 type PassedHosts struct {
 	hosts                        Hosts
 	inForwardedHost, inForwarded bool
+
+	NeedsTrust bool // the forwarding fields of an untrusted sender are removed
 }
 
 // PassedHosts returns the forwarded hosts that can reach the backend of a service that applies r and accepts only
@@ -33,6 +35,9 @@ func (p *PassedHosts) IsEmpty() bool { return !p.inForwardedHost && !p.inForward
 // [Hosts.From].
 func (p *PassedHosts) In(fields []http1.Field, isTrusted bool) iter.Seq[[]byte] {
 	return func(yield func([]byte) bool) {
+		if p.NeedsTrust && !isTrusted {
+			return
+		}
 		accepted := p.hosts.From(isTrusted)
 		pass := func(host []byte) bool { return !accepted.Accepts(host) || yield(host) }
 		for i := range fields {
