@@ -79,19 +79,6 @@ func (l *loader) resolveOrigins(n *node, s *Service) {
 	}
 }
 
-// trustPages implements [Options].TrustPages.
-func (l *loader) trustPages() {
-	for _, s := range l.cfg.Services {
-		if !l.o.TrustPages || s.HTTPProxy == nil && s.Directory == nil {
-			continue
-		}
-		s.CrossSite = slices.Clone(s.CrossSite) // the service for its WebSockets shares the list
-		for i := range s.CrossSite {
-			s.CrossSite[i].Methods, s.CrossSite[i].Headers = []string{"*"}, []string{"*"}
-		}
-	}
-}
-
 func acceptNote(s *Service) string {
 	if len(s.Accepts) == 0 {
 		return ""

@@ -25,7 +25,6 @@ const inputsKey = "inputs"
 type inputs struct {
 	Name              string // the path that was given to Load
 	Define            map[string]string
-	TrustPages        bool
 	FilelessVariables []string
 	Hostname          string
 
@@ -53,7 +52,7 @@ func newRecorder(name string, o Options) *recorder {
 	}
 	hostname, _ := os.Hostname() // without one, ${hostname} is empty
 	return &recorder{inputs: inputs{
-		Name: name, Define: o.Define, TrustPages: o.TrustPages, FilelessVariables: o.FilelessVariables, Hostname: cmp.Or(o.Hostname, hostname),
+		Name: name, Define: o.Define, FilelessVariables: o.FilelessVariables, Hostname: cmp.Or(o.Hostname, hostname),
 		Stores: make(Files), Addrs: make(map[string][]netip.Addr), Partners: make(map[string][]netip.Addr), Nonlocal: make(map[netip.Addr]bool),
 	}}
 }
@@ -182,7 +181,7 @@ func (o *Options) Inherit(files Files) (path string) {
 	if json.Unmarshal(files[inputsKey], &r.inputs) != nil {
 		return ""
 	}
-	o.inherited, o.Define, o.TrustPages, o.FilelessVariables = r, r.Define, r.TrustPages, r.FilelessVariables
+	o.inherited, o.Define, o.FilelessVariables = r, r.Define, r.FilelessVariables
 	o.Text = o.Files.Text()
 	resolver.Default.Restore(r.NameCache)
 	r.NameCache = nil

@@ -82,7 +82,7 @@ func (c *cell) configure(kzfast string) {
 	const certificate = publicName + ".pem"
 	first, second := c.hosts[0], c.hosts[1]
 	harness.Output(c.t, first.command(kzfast, "certs", "--make", publicName, first.name, second.name))
-	harness.Output(c.t, first.command(kzfast, "new", "--defaults", "1.5", "--front", "wss://"+publicName+"/chat",
+	harness.Output(c.t, first.command(kzfast, "new", "--front", "wss://"+publicName+"/chat",
 		"--behind", "ws://"+outsideIP+":9000/chat", "--hosts", first.name+","+second.name, "--certificate", certificate))
 	for _, file := range []string{"member.xml", "cluster.key", certificate} {
 		second.write(file, first.read(file))

@@ -1,6 +1,5 @@
 # A Deployment, with every way in which values describe a configuration.
 workload: Deployment
-defaults: "1.5"
 hosts: [gw.example.com, "*.app.example.com"]
 tls: {secretName: gw-tls, keepPlaintext: true}
 cluster: {"kz:profile": lan}

@@ -1,5 +1,4 @@
 # Values for a cluster without a balancer.
-defaults: "1.4"
 image: {repository: registry.example.com/kzfast}
 replicas: 2
 hosts: [web.example.com]

@@ -31,8 +31,8 @@ const (
 	startInterval = 120 * time.Millisecond
 )
 
-// A product is a gateway with a version of its defaults, and the file of kzfast.js.
-type product struct{ program, defaults, library string }
+// A product is a gateway and the file of kzfast.js.
+type product struct{ program, library string }
 
 // A path is what lies between a link and the gateway.
 type path struct {
@@ -130,7 +130,7 @@ func (p product) gateway(setup webapp.Setup) *webapp.Gateway {
 	if setup == direct {
 		return nil
 	}
-	return &webapp.Gateway{Program: p.program, Options: setup.Options, Defaults: p.defaults}
+	return &webapp.Gateway{Program: p.program, Options: setup.Options}
 }
 
 func (c *cell) measure(t *testing.T) (err error) {

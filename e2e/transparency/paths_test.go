@@ -54,7 +54,7 @@ var everyRuntime = []grid{
 func TestTransparencyOnPaths(t *testing.T) {
 	t.Parallel()
 	tree := func(t *testing.T) product {
-		return product{harness.Kzfast(t), "1.5", harness.Absolute(t, "../client/js/kzfast.js")}
+		return product{harness.Kzfast(t), harness.Absolute(t, "../client/js/kzfast.js")}
 	}
 	check := func(name string, runtime func(*testing.T, product) webapp.Runtime, grids ...grid) {
 		t.Run(name, func(t *testing.T) {

@@ -53,7 +53,7 @@ func NewCluster(t *testing.T, o Options) *Cluster {
 	t.Helper()
 	spec := harness.FleetSpec{
 		Members: o.size(),
-		Env:     []string{"KZFAST_DEFAULTS=1.5"},
+		Env:     []string{"KZFAST_DEFAULTS=1.5"}, // a kzfast file, also for members of the latest release
 		Gateway: o.Mode.settings(),
 		// With a faster profile, a member that waits for a CPU becomes suspect too.
 		Cluster: []harness.Setting{{Name: "kz:profile", Text: "wan"}, {Name: "kz:key-file", Text: harness.ClusterKey(t)}},
