@@ -85,9 +85,6 @@ func TestForwardAuthSetups(t *testing.T) {
 					t.Errorf("for %s the server gets X-Forwarded-For: %q, want only the client IP", url, got.Values("X-Forwarded-For"))
 				}
 			}
-			if _, got := s.forge(t, s.start(t, "kz:client.ip.header"), s.portal, ""); !strings.HasPrefix(got.Get("X-Forwarded-For"), forgedIP) {
-				t.Errorf("the control does not get a forged address through: %v", got)
-			}
 		})
 	}
 }

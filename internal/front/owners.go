@@ -77,22 +77,22 @@ func maxBodyOf(own *Route, owners []*Route) int64 {
 
 var errTwoUsers = http1.NewStatusError(http.StatusBadRequest, errors.New("the path may belong to several accepts, which know the client as different users"))
 
-// prepareHeaders removes forged forwarding headers from an admitted request, and adds identity headers: those from
-// authentication servers, and those of the other routes that its URL could match. For HTTP handlers,
+// prepareHeaders removes forged forwarding and identity headers from an admitted request, and adds identity headers:
+// those from authentication servers, and those of the other routes that its URL could match. For HTTP handlers,
 // [exchange.startHandler] adds the other routes' headers instead. It reports false if the routes disagree about the user.
 func (x *exchange) prepareHeaders(req *request) (ok bool) {
 	if (req.route.IsHTTPProxy || req.route.Forwards) && req.route.Request.Filters(req.grants) {
 		req.dropUntrustedForwarding()
 	}
 	isEnveloped := req.via == httpxe.Enveloped && req.route.Forwards && req.purpose == forSession
-	if x.admission.subrequests == nil && len(req.grants) == 0 && !isEnveloped {
+	if x.admission.subrequests == nil && len(req.grants) == 0 && !isEnveloped && req.route.Request.Foreign == nil {
 		return true
 	}
 	fields := req.Head.Headers()
 	if isEnveloped {
 		fields = req.envelopedFields()
 	}
-	fields = x.admission.applySubrequests(x.w, req, fields)
+	fields = x.admission.applySubrequests(x.w, req, req.route.Request.Foreign.Filter(fields))
 	hasOwners := len(req.grants) > 0 && req.route.Balancer == nil && req.purpose&(forSession|forResponse) != 0
 	if hasOwners && req.route.Handler == nil {
 		fields = x.applyOwners(req, fields)

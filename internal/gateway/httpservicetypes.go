@@ -42,7 +42,7 @@ func makeHTTPProxy(g *Gateway, s *service) error {
 		RewriteCookieDomain: p.RewriteCookieDomain, CookieDomainMappings: mappings(p.CookieDomains),
 		RewriteCookiePath: p.RewriteCookiePath, CookiePathMappings: mappings(p.CookiePaths),
 		Request: requestEdit(&p.Headers), Response: responseEdit(g.cfg, c), TokenMarker: tokenMarker(c),
-		Relayed: front.RelayedClient, Hidden: hiddenCookies(c), Reserved: c.ForwardAuth.Headers,
+		Relayed: front.RelayedClient, Hidden: hiddenCookies(c), Reserved: slices.Concat(c.ForwardAuth.Headers, g.services.accepts.ForeignIdentity(c)),
 		CompatErrors: p.CompatErrors, ConnectTimeout: p.ConnectTimeout, ResponseTimeout: p.ResponseTimeout,
 		Redirects: c.ConnectOptions.MaximumRedirects, ResolveRedirect: g.dial.RedirectResolver(c), Identity: c.ForwardAuth.Headers,
 		NoKeepAlive: !c.ConnectOptions.Keepalive, KeepAliveTimeout: c.ConnectOptions.KeepaliveTimeout, MaxAge: g.cfg.Gateway.BackendMaxAge,

@@ -48,9 +48,6 @@ func TestUserCannotPassForAnotherByASpelling(t *testing.T) {
 			}
 		}
 	}
-	if h := b.forwards("GET /x", "/x", "Remote-User: root"); h.Get("Remote-User") != "root" {
-		t.Errorf("a public path has lost the client's header: %v", h)
-	}
 }
 
 func TestEverySpellingNeedsTheLogin(t *testing.T) {
@@ -140,7 +137,7 @@ func TestSpellingCannotForgeATrailerOrAnAddress(t *testing.T) {
 	if got := <-trailers; got.Get("Remote-User") != "" || got.Get("Checksum") != "1" {
 		t.Errorf("the backend has received the trailers %v", got)
 	}
-	if h := r.Header; h.Get("X-Forwarded-For") != "192.0.2.1, 127.0.0.1" || !slices.Equal(h["X-Area"], []string{"admin"}) {
+	if h := r.Header; h.Get("X-Forwarded-For") != "127.0.0.1" || !slices.Equal(h["X-Area"], []string{"admin"}) {
 		t.Errorf("the backend has received %v", h)
 	}
 }

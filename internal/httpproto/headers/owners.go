@@ -13,6 +13,9 @@ type Rules struct {
 	FiltersForwarding bool        // the client's Forwarded and X-Forwarded-* are not forwarded unchanged
 	Injected          *Forwarding // the forwarding fields written in their place, or nil
 	UserFields        []string    // the fields that name the user, set by Edit or by an authentication server
+	// Foreign removes the client's fields in which other services name the user to the same backend. Unlike Edit, it
+	// leaves the values of owners alone.
+	Foreign *Edit
 }
 
 // An Owner is a service whose header rules also apply to a request that another service forwards.

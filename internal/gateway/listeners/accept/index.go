@@ -19,6 +19,7 @@ type Index struct {
 	secure    map[siblingKey]*conf.Accept
 	byLoosest []looseAccept       // sorted by path
 	responses *front.OwnResponses // the responses of service-defaults; nil if it sets none
+	foreign   map[*conf.Service][]string
 }
 
 // A hostPort is a host and a port. Ports 80 and 443 count as the same, since backends redirect from http to https.
@@ -62,7 +63,7 @@ type looseAccept struct {
 // NewIndex indexes the accepts of cfg.
 func NewIndex(cfg *conf.Config) *Index {
 	x := &Index{cfg: cfg, neighbors: make(map[hostPort]*pathTable[neighbor]), secure: make(map[siblingKey]*conf.Accept)}
-	x.responses = defaultResponses(cfg.Responses)
+	x.responses, x.foreign = defaultResponses(cfg.Responses), foreignIdentities(cfg.Services)
 	for _, s := range cfg.Services {
 		for _, a := range slices.Backward(s.Accepts) { // iterate backward, so that the first of several equivalent https accepts wins
 			x.addNeighbor(a.URI)
