@@ -39,14 +39,11 @@ var Setups = []Setup{{"none", None}, {"grace", Grace}, {"compression", Compressi
 // gracePeriod is longer than any test waits.
 const gracePeriod = "5m"
 
-// Unversioned is the value of [Gateway.Defaults] for a configuration that names no version.
-const Unversioned = "1.3"
-
 // A Gateway is a kzfast binary and its configuration.
 type Gateway struct {
 	Program  string
 	Options  Option
-	Defaults string // the version of the defaults; empty for the one that 'kzfast new' chooses
+	Defaults string // the version of the defaults, which only release 1.9.0 needs
 	File     *File  // nil for what the program's own 'kzfast new' writes
 
 	// Metrics reports whether the transcript gets the sum of a metric. If it is nil, the transcript gets none.
@@ -118,6 +115,9 @@ func (g *Gateway) flags(t *testing.T, d *deployment, s site) []string {
 	if g.Options&Grace != 0 {
 		flags = append(flags, "--grace", gracePeriod)
 	}
+	if g.Options&Compression != 0 {
+		flags = append(flags, "--compression")
+	}
 	if g.Options&Pages != 0 {
 		flags = append(flags, "--pages", d.origin(appHost))
 	}
@@ -129,18 +129,11 @@ func (g *Gateway) flags(t *testing.T, d *deployment, s site) []string {
 
 func (g *Gateway) generatedConfig(t *testing.T, d *deployment, s site) string {
 	config := harness.Output(t, exec.Command(g.Program, append([]string{"new", "-"}, g.flags(t, d, s)...)...))
-	edit := func(before, after string) {
-		if !strings.Contains(config, before) {
-			t.Fatalf("no %q in the configuration:\n%s", before, config)
-		}
-		config = strings.ReplaceAll(config, before, after)
+	before := ".bind>" + s.port + "<"
+	if !strings.Contains(config, before) {
+		t.Fatalf("no %q in the configuration:\n%s", before, config)
 	}
-	edit(".bind>"+s.port+"<", ".bind>127.0.0.1:"+s.port+"<")
-	if g.Options&Compression != 0 { // 1.3.0 has no flag for it
-		const properties = "<type>http.proxy</type>\n    <properties>"
-		edit(properties, properties+"<kz:compression>on</kz:compression>")
-	}
-	return config
+	return strings.ReplaceAll(config, before, ".bind>127.0.0.1:"+s.port+"<")
 }
 
 // plainConfig returns the configuration that g.File describes.
@@ -180,7 +173,7 @@ func (g *Gateway) plainConfig(t *testing.T, d *deployment, s site) string {
 		add("proxy", "ws", "/api/rooms/", prefix+"rooms/", properties, harness.Elements("connect-options", harness.Elements("kz:connect.request", "client")))
 	}
 	attribute := ""
-	if g.Defaults != "" && g.Defaults != Unversioned {
+	if g.Defaults != "" {
 		attribute = fmt.Sprintf(" kz:defaults=%q", g.Defaults)
 	}
 	return "<gateway-config" + attribute + ">" + children + "</gateway-config>"
