@@ -24,7 +24,7 @@ func TestReleasesFlags(t *testing.T) {
 		t.Errorf("%s has %d flags only", harness.Latest.Commit, len(was))
 	}
 	for _, f := range slices.Sorted(maps.Keys(was)) {
-		if !is[f] {
+		if !is[f] && !strings.Contains(f, " --defaults ") { // which is accepted, but not listed
 			t.Errorf("there is no more %s of %s", f, harness.Latest.Commit)
 		}
 	}
@@ -95,11 +95,16 @@ func TestReleasesTables(t *testing.T) {
 			t.Errorf("kzfast %s: %d rows, %v", command, len(was), err)
 		}
 		for row := range was {
-			if !is[row] {
+			if !is[row] && !isRetired(row) {
 				t.Errorf("kzfast %s has no more %s of %s", command, row, harness.Latest.Commit)
 			}
 		}
 	}
+}
+
+// isRetired reports whether a row describes a version of the defaults, or an option that is now ignored.
+func isRetired(row string) bool {
+	return strings.HasPrefix(row, versionsSection) || slices.ContainsFunc(retiredOptions, func(name string) bool { return strings.Contains(row, "`"+name+"`") })
 }
 
 // withoutGateways runs a command as on a machine where no gateway runs, and answers the names in

@@ -14,7 +14,10 @@ import (
 	"github.com/kzfast/kzfast/e2e/harness"
 )
 
-// Whatever configuration of the latest release passes its check passes that of this tree.
+// unprotected are the release's samples with a protection that it does not apply. This tree refuses them.
+var unprotected = []string{"good-KZ-23-forgotten.xml", "good-security.xml"}
+
+// Whatever other configuration of the latest release passes its check passes that of this tree.
 func TestReleasesConfigurations(t *testing.T) {
 	t.Parallel()
 	passed := 0
@@ -25,7 +28,7 @@ func TestReleasesConfigurations(t *testing.T) {
 		out, err := exec.Command(harness.Kzfast(t), "check", file).CombinedOutput()
 		if err == nil {
 			passed++
-		} else if exec.Command(harness.Latest.Program(t), "check", file).Run() == nil {
+		} else if exec.Command(harness.Latest.Program(t), "check", file).Run() == nil && !slices.Contains(unprotected, filepath.Base(file)) {
 			t.Errorf("%v\n%s", err, out)
 		}
 		return nil
@@ -35,8 +38,17 @@ func TestReleasesConfigurations(t *testing.T) {
 	}
 }
 
-// redefined are settings whose default is another one on purpose, with the reason why that breaks nothing.
-var redefined = map[string]string{}
+// redefined are settings whose default is another one on purpose, with the reason.
+var redefined = map[string]string{
+	"AcceptOptions.Compression":           asWith15,
+	"AcceptOptions.MaximumMessageSize":    asWith15,
+	"ConnectOptions.KeepaliveConnections": asWith15,
+	"Directory.ServeDotfiles":             asWith15,
+	"HTTPProxy.EventIDs":                  asWith15,
+	"HTTPProxy.UseForwarded":              asWith15,
+}
+
+const asWith15 = "a file without a version gets the value of defaults 1.5"
 
 // A configuration means what it meant: what it leaves out has the same default.
 func TestReleasesDefaults(t *testing.T) {

@@ -35,6 +35,12 @@ func compareDefaults(t *testing.T, program string) (failures []string) {
 	return compareResults(was, is, corrections[optionDefaults])
 }
 
+// versionsSection is where the latest release's 'kzfast types' lists what each version of the defaults changes.
+const versionsSection = "Versions of the defaults"
+
+// retiredOptions are ignored by this tree, which always does what defaults 1.5 selected.
+var retiredOptions = []string{"kz:connect.resend", "kz:validators", "kz:handover.websockets", "kz:idle.connections", "kz:forwarded.keep"}
+
 var keptInKaazingFiles = []string{
 	"kz:connect.host", "kz:connect.request", "use-forwarded", "kz:forwarded.header", "ws.maximum.message.size", "kz:dot.paths",
 	"welcome-file", "kz:connect.policy", "kz:log.timestamps",
@@ -73,7 +79,7 @@ func defaultsOf(t *testing.T, program string) results {
 	for line := range strings.SplitSeq(harness.Output(t, exec.Command(program, "types")), "\n") {
 		if name, ok := strings.CutPrefix(line, "## "); ok {
 			block = name
-		} else if m := optionRow.FindStringSubmatch(line); m != nil {
+		} else if m := optionRow.FindStringSubmatch(line); m != nil && block != versionsSection && !slices.Contains(retiredOptions, m[1]) {
 			option := block + "/" + m[1]
 			defaults[option] = append(defaults[option], defaultsByKind(m[1], m[2])...)
 		}

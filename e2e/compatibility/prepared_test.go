@@ -3,16 +3,19 @@
 package compatibility
 
 import (
+	"encoding/json"
 	"fmt"
 	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
 
 	"github.com/kzfast/kzfast/e2e/harness"
+	"github.com/kzfast/kzfast/internal/admin/api"
 )
 
 // A preparedCluster runs the latest release with defaults 1.5, as the upgrade notes ask. Each member has open WebSockets.
@@ -100,10 +103,12 @@ func (c *preparedCluster) wantAgreement() {
 	c.T.Helper()
 	for _, m := range c.Members {
 		harness.Eventually(c.T, harness.Patience, func() bool {
-			said, _ := c.try(m, c.now, "config", "--member", "all", "-o", "json")
-			return strings.Count(said, `"settings"`) == len(c.Members)
-		}, "%s does not reach all members", m.Name)
-		if said, err := c.try(m, c.now, "config", "diff"); err != nil {
+			var cluster api.Cluster
+			said, _ := c.try(m, c.now, "members", "-o", "json")
+			isAbsent := func(m api.Member) bool { return m.State != api.Up }
+			return json.Unmarshal([]byte(said), &cluster) == nil && len(cluster.Members) == len(c.Members) && !slices.ContainsFunc(cluster.Members, isAbsent)
+		}, "%s does not see all members", m.Name)
+		if said, err := c.try(m, c.now, "config", "diff"); err != nil || !strings.Contains(said, "equivalent configurations") {
 			c.T.Errorf("%s: %v\n%s", m.Name, err, said)
 		}
 		if said, _ := c.try(m, c.now, "doctor"); strings.Contains(said, "different configurations") {
@@ -143,8 +148,18 @@ func TestReleasesKeepTheClientsOfFlags(t *testing.T) {
 			c := newPreparedCluster(t, 2)
 			for _, m := range c.Members {
 				m.Env = append(m.Env, clusterKey)
-				c.start(m, "/chat/", "run", "--defaults", "1.5", "--front", fmt.Sprintf("%s://app.example.test:%d/chat/", scheme, c.Port),
+				c.start(m, "", "run", "--defaults", "1.5", "--front", fmt.Sprintf("%s://app.example.test:%d/chat/", scheme, c.Port),
 					"--behind", scheme+"://"+c.backend+"/", "--hosts", c.Members[0].IP+","+c.Members[1].IP, "--member", m.IP)
+				host := m.Addr() // a WebSocket service is balanced, so it has each member's own address
+				if scheme == "http" {
+					host = fmt.Sprintf("app.example.test:%d", c.Port)
+				}
+				client, err := harness.Open(harness.Plain, m.Addr(), "ws://"+host+"/chat/")
+				if err != nil {
+					t.Fatal(err)
+				}
+				defer client.Close()
+				c.clients = append(c.clients, client)
 			}
 			c.upgradeAndRollBack()
 		})

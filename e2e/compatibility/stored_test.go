@@ -15,7 +15,7 @@ import (
 // The files that 'kzfast new' and 'kzfast init' of any release have written still start, with their keys and passwords.
 func TestReleasesStoredFilesStart(t *testing.T) {
 	t.Parallel()
-	const root = "testdata/written"
+	const root = "compatibility/testdata/written"
 	samples, err := fs.Glob(os.DirFS(root), "*/*")
 	if err != nil || len(samples) < 40 {
 		t.Fatalf("found %d samples: %v", len(samples), err)

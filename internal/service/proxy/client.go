@@ -173,8 +173,8 @@ func (f *Forwarding) stripGatewayParams(query []byte) string {
 }
 
 // ownParams are the query parameters that kzfast's clients and balancers address to the gateway. They are stripped even
-// with NoConventions. Only balancers of release 1.7.0 send .kmoving.
-var ownParams = []string{".kl", ".kh", ".kmove", ".kmoving", ".kback", ".kpos", ".kresume"}
+// with NoConventions.
+var ownParams = []string{".kl", ".kh", ".kmove", ".kback", ".kpos", ".kresume"}
 
 // ownFields are the header fields of a handshake that does not forward the client's request.
 var ownFields = []http1.Field{{Name: []byte("User-Agent"), Value: []byte(http1.Agent)}}
