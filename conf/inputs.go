@@ -17,8 +17,7 @@ import (
 //
 //	rehearsal, or running gateway ── Config.Snapshot ──▶ Files ── Options.Inherit ──▶ new process
 
-// inputsKey is the key in [Files] of the encoded [inputs]. Releases that do not know it pass it from the rehearsal to
-// the new process, as they do any file.
+// inputsKey is the key in [Files] of the encoded [inputs]. Release 1.9.0 takes a program whose files lack it for an older one.
 const inputsKey = "inputs"
 
 // inputs are what a gateway is built from, besides its [Files]. Only the program that has encoded them decodes them.
@@ -168,9 +167,6 @@ func (c *Config) Snapshot(stores Files) Files {
 	}
 	return files
 }
-
-// IsSnapshot reports whether f comes from [Config.Snapshot]. Programs up to release 1.6.0 make none.
-func (f Files) IsSnapshot() bool { return f[inputsKey] != nil }
 
 // Inherit has the next [Load] with o repeat the one that files come from. If they are a snapshot, it returns the path
 // for that load, and restores the names that the other process had resolved. Otherwise it returns "".

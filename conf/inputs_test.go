@@ -60,11 +60,3 @@ func TestInheritedConfigurationNeedsNothingFromItsHost(t *testing.T) {
 		t.Error("a reload has not looked at the disk")
 	}
 }
-
-func TestFilesOfAnOlderReleaseAreNoSnapshot(t *testing.T) {
-	files := Files{"/gw.xml": []byte("<gateway-config/>")}
-	var o Options
-	if path := o.Inherit(files); path != "" || files.IsSnapshot() || o.inherited != nil || !o.Files.Equal(files) {
-		t.Errorf("got the path %q and %+v", path, o)
-	}
-}

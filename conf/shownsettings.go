@@ -68,7 +68,7 @@ func (l *loader) settings() (list []Setting) {
 		s := Setting{Path: v.path, Value: secrets.Hide(v.text), Line: v.pos.Line, File: v.pos.File}
 		if l.isSecret(v, hidden) {
 			s.Value = secrets.Hidden
-			// kz:client.credentials has only names. It stays hidden, since members compare settings with those of 1.4.0.
+			// kz:client.credentials has only names. It stays hidden, since members compare settings with those of 1.9.0.
 			if v.text != "" && v.tag() != "kz:client.credentials" && len(references(rawText(v.node))) == 0 {
 				l.cfg.Secrets = append(l.cfg.Secrets, v.pos)
 			}

@@ -79,7 +79,7 @@ func (c *Conn) Keep() (k Kept, ok bool) {
 	if c.timer.next != nil {
 		k.Timer = max(time.Duration(c.due)-time.Duration(l.engine.now()), 1) * tick
 	}
-	if c.Closing() && k.Timer == 0 { // release 1.1.0 gives up a closing conn only by its timer
+	if c.Closing() && k.Timer == 0 { // the next process must give it up too
 		k.Timer = l.engine.opts.CloseTimeout
 	}
 	if c.out != nil {

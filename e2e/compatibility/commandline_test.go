@@ -24,7 +24,7 @@ func TestReleasesFlags(t *testing.T) {
 		t.Errorf("%s has %d flags only", harness.Latest.Commit, len(was))
 	}
 	for _, f := range slices.Sorted(maps.Keys(was)) {
-		if !is[f] && !strings.Contains(f, " --defaults ") { // which is accepted, but not listed
+		if !is[f] && !redefinedFlag.MatchString(f) {
 			t.Errorf("there is no more %s of %s", f, harness.Latest.Commit)
 		}
 	}
@@ -34,6 +34,8 @@ var (
 	subcommand = regexp.MustCompile(`(?m)^  ([a-z]+) +[A-Z]`)
 	flagLine   = regexp.MustCompile(`(?m)^ +(?:-\w, )?--.*`)
 	meaning    = regexp.MustCompile(` {2,}\S.*?(\(default (?:".*"|\S+)\))?$`)
+	// redefinedFlag matches --defaults, which is accepted but not listed, and the flags whose default is now that of a kzfast file.
+	redefinedFlag = regexp.MustCompile(` --(defaults|grace-credentials|kaazing-conventions) `)
 	// placeholder is the word that help has for the value of a flag; only that there is a value matters.
 	placeholder = regexp.MustCompile(`^((?:-\w, )?--\S+) \S+`)
 )

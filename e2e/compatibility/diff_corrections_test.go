@@ -6,11 +6,28 @@ package compatibility
 // under [optionDefaults]. The list starts empty whenever harness.Latest moves.
 var corrections = map[string][]correction{
 	optionDefaults: {
+		{"accept-options/kz:kaazing.conventions", "on", "KAAZING file: on | off", "they changed method and path behind a proxy that had checked them"},
+		{"connect-options/kz:connect.request", "client", "no-origin instead of `client`", "the text begins with the value for a gateway as backend"},
+		{"security/truststore", "the system's CAs", "the system's CAs, but none for client certificates", "any public certificate got in"},
 		{"connect-options/http.keepalive.connections", "200", "as many as recent requests needed", "the text now says what defaults 1.5 did"},
 		{"http.redirect properties/status-code", "302", "302; 308 with `kz:keep.path`", "the release shows the same exception in another place"},
 		{"kz:gateway/kz:log.timestamps", "KAAZING file: enabled with `kzfast run`, disabled with `kzfast -config`", "KAAZING file: unset", "both mean that the command decides"},
 	},
 }
+
+// commonCorrections apply to many deployments.
+var commonCorrections = []commonCorrection{{
+	shownBy: "untrusted proxies", isForUntrusted: true,
+	was:    `backend X-Forwarded-For: (192.0.2.1, )?198.51.100.7, [\d.]+( \| backend X-Forwarded-Port: 443)?`,
+	is:     `backend X-Forwarded-For: (127.0.0.1|10.0.0.9|10.0.0.100|203.0.113.9)`,
+	reason: "a forged address stayed the first entry, and a forged port passed",
+}, {
+	shownBy: "untrusted proxies", isForUntrusted: true, was: `backend X-Real-Ip: 198.51.100.8`,
+	reason: "a forged address passed with use-forwarded exclude",
+}, {
+	shownBy: "single sign-on with a certificate", is: `Cache-Control: private`,
+	reason: "a shared cache could store a response behind a login",
+}}
 
 // scenarioCorrections is the same list for the scenarios of [applications].
 var scenarioCorrections []scenarioCorrection

@@ -79,7 +79,33 @@ func (d deployment) compare(t *testing.T, program string) (failures []string) {
 		t.Fatalf("the release does not run the deployment as intended:\n%s", &text)
 	}
 	is := d.observe(t, program)
-	return compareResults(was, is, corrections[d.name])
+	for _, c := range commonCorrections {
+		if !c.apply(d, was, is) && c.shownBy == d.name {
+			failures = append(failures, "no difference needs the correction: "+c.reason)
+		}
+	}
+	return append(failures, compareResults(was, is, corrections[d.name])...)
+}
+
+// A commonCorrection accepts one kind of difference in every deployment.
+type commonCorrection struct {
+	shownBy        string // the deployment in which it must match
+	isForUntrusted bool   // it does not apply to the requests of a trusted proxy
+	was, is        string // regular expressions for the whole of a [difference]
+	reason         string
+}
+
+// apply undoes in is the differences that c accepts, and reports whether there were any.
+func (c commonCorrection) apply(d deployment, was, is results) (isUsed bool) {
+	matches := func(pattern, text string) bool { return regexp.MustCompile(`^(` + pattern + `)$`).MatchString(text) }
+	trustsProxy := strings.Contains(fmt.Sprint(d.config, d.commands), "trusted")
+	for _, x := range differences(was, is) {
+		isTrusted := trustsProxy && strings.Contains(x.input, " from "+proxyIP)
+		if matches(c.was, x.was) && matches(c.is, x.is) && (!c.isForUntrusted || !isTrusted) {
+			is[x.input], isUsed = was[x.input], true
+		}
+	}
+	return isUsed
 }
 
 // A host runs one deployment with one program. Its network namespace has no route out, so any port is free, and

@@ -165,7 +165,7 @@ func upgradeWithCapability(t *testing.T, program string) error {
 	return nil
 }
 
-// The command of an older release drops the capability, and so does a user who may not grant it. The upgrade works, and
+// A user who may not grant the capability drops it. The upgrade works, and
 // everything that can warn does.
 func TestReleasesUpgradeThatLosesACapability(t *testing.T) {
 	t.Parallel()

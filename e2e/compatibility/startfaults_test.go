@@ -76,7 +76,7 @@ func lostLogFolder(k *takeover) fault {
 	return f
 }
 
-// cat exits when the last writer closes the pipe, as older releases do at their exec.
+// cat exits when the last writer closes the pipe.
 func pipeThatCatReads(k *takeover) fault {
 	startReader := k.logToPipe()
 	cat := startReader()
@@ -107,7 +107,7 @@ func pipeWithoutReader(k *takeover) fault {
 	}
 }
 
-// Older releases leave the file of this socket behind at their exec, and cannot replace it.
+// The file of this socket must not stand in the way of the next process.
 func profileSocket(k *takeover) fault {
 	socket := filepath.Join(k.shortFolder(), "pprof")
 	k.addFlags("--pprof unix:" + socket)
@@ -238,7 +238,7 @@ func silentFileServer(k *takeover) fault {
 	}
 }
 
-// A first start does without a socket in a folder that others may write to, and so do older releases after an exec.
+// A first start does without a socket in a folder that others may write to.
 func unsafeAdminFolder(k *takeover) fault {
 	dir := k.shortFolder()
 	k.settings = harness.Elements("kz:admin.socket", dir+"/admin")

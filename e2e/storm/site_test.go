@@ -153,8 +153,7 @@ func (s *site) startMembers() {
 	s.rig.SeeOneAnother()
 }
 
-// config returns the file of member i. Unless the cell has properties, it sets no limit and no timeout, and
-// release 1.4.0 can read it.
+// config returns the file of member i. Unless the cell has properties, it sets no limit and no timeout.
 func (s *site) config(i int, keyFile string) string {
 	m := s.rig.Members[i]
 	cluster := harness.Elements("name", s.rig.Cluster, "accept", m.ID())

@@ -16,8 +16,6 @@ import (
 	"github.com/kzfast/kzfast/internal/testutil/looptest"
 )
 
-// e2e/compatibility copies this file into release 1.4.0, so it uses nothing that the package lacked then.
-
 const (
 	fuzzHeadLimit = 64 << 10  // the default of kz:http.header.max
 	fuzzWireLimit = 512 << 10 // bytes that one client sends
