@@ -19,8 +19,11 @@ import (
 func TestReleaseInsideATunnelAdmitsTheOuterGatewaysPages(t *testing.T) {
 	t.Parallel()
 	const friend = "https://friend.example"
-	seen := make(chan string, 1)
+	seen := make(chan string, 16)
 	backend := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.Header.Get("Upgrade") == "" { // a health check
+			return
+		}
 		seen <- r.RequestURI + " " + r.Header.Get("Cookie")
 		w.Header().Set("Upgrade", "websocket")
 		w.Header().Set("Connection", "Upgrade")
@@ -59,7 +62,7 @@ func TestReleaseInsideATunnelAdmitsTheOuterGatewaysPages(t *testing.T) {
 			if err != nil {
 				t.Fatalf("a page of %s, with %s inside: %v", page, request, err)
 			}
-			if got := <-seen; got != want {
+			if got := harness.Await(t, seen); got != want {
 				t.Errorf("a page of %s, with %s inside: the backend has got %q, want %q", page, request, got, want)
 			}
 			_ = c.Close(wsproto.CodeNormal, "") // The backend reads no frames.
