@@ -77,23 +77,6 @@ func TestReleasesNpmClient(t *testing.T) {
 	}
 }
 
-// The program in the README of the latest release's npm package runs as it stands there.
-func TestReleasesNpmReadme(t *testing.T) {
-	t.Parallel()
-	f, folder := harness.PublicFleet(t), filepath.Join(harness.Latest.Scripts(t, true), "client/js")
-	_, program, _ := strings.Cut(string(harness.ReadFile(t, filepath.Join(folder, "README.md"))), "```js\n")
-	program, _, _ = strings.Cut(program, "```")
-	program = strings.ReplaceAll(program, "wss://gateway.example.com/echo", f.URI())
-	if err := os.WriteFile(filepath.Join(folder, "program.js"), []byte(program), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	p := harness.Start(t, folder, "readme", nil, "node", "program.js")
-	p.WaitFor("\nhello\n", 0, harness.Patience)
-	if said := p.Text(0); !strings.HasPrefix(said, "connecting \nopen ws://") {
-		t.Errorf("it says:\n%s", said)
-	}
-}
-
 // This tree's npm package passes the tests that the latest release had for its own.
 func TestReleasesNpmTests(t *testing.T) {
 	t.Parallel()

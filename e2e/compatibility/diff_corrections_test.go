@@ -2,6 +2,13 @@
 
 package compatibility
 
+import (
+	"regexp"
+	"strings"
+
+	"github.com/kzfast/kzfast/e2e/harness/webapp"
+)
+
 // corrections lists the wrong results of the latest release that this tree corrects, by the name of the deployment or
 // under [optionDefaults]. The list starts empty whenever harness.Latest moves.
 var corrections = map[string][]correction{
@@ -30,4 +37,25 @@ var commonCorrections = []commonCorrection{{
 }}
 
 // scenarioCorrections is the same list for the scenarios of [applications].
-var scenarioCorrections []scenarioCorrection
+var scenarioCorrections = []scenarioCorrection{{
+	appliesTo: injectsForUntrusted, input: `backend .* X-Forwarded-(For|Server)`,
+	change: func(was, is string) bool {
+		return strings.ReplaceAll(forgedEntries.ReplaceAllString(was, ""), "forged", "") == is
+	},
+	reason: "a forged value stayed the first entry",
+}, {
+	appliesTo: injectsForUntrusted, input: `backend .* X-Forwarded-Port`, change: func(_, is string) bool { return is == "" },
+	reason: "a forged port passed",
+}, {
+	appliesTo: func(o observation) bool { return o.app.name == "forwarding" && o.setup.name == "exclude+grace" },
+	input:     `backend .* X-Real-Ip`, change: changes("203.0.113.8", ""),
+	reason: "a forged address passed with use-forwarded exclude",
+}}
+
+var forgedEntries = regexp.MustCompile(`(192\.0\.2\.1|203\.0\.113\.9|forged), `)
+
+// injectsForUntrusted reports whether a client forges headers at a gateway that writes its own, and trusts no proxy.
+func injectsForUntrusted(o observation) bool {
+	forges := o.app.name == "forwarding" || o.app.program != nil
+	return forges && o.gateway == tree && o.route != webapp.TLSProxy && o.setup.name != "ignore+grace" && o.setup.name != "exclude+grace"
+}

@@ -3,11 +3,13 @@
 package compatibility
 
 import (
+	"encoding/json"
 	"net"
-	"strings"
+	"slices"
 	"testing"
 
 	"github.com/kzfast/kzfast/e2e/harness"
+	"github.com/kzfast/kzfast/internal/admin/api"
 )
 
 func TestReleasesShareBackendDrains(t *testing.T) {
@@ -27,8 +29,16 @@ func TestReleasesShareBackendDrains(t *testing.T) {
 		r.LaunchAgain(second)
 		second.WaitFor(harness.Started, second.Began, harness.Patience)
 		r.SeeOneAnother()
-		if said := old.Operate(old.Program, "services"); strings.Count(said, `"state": "drained"`) != members {
-			t.Fatalf("want a drain on %d members:\n%s", members, said)
+		var services api.List[api.Service]
+		said, drained := old.Operate(old.Program, "services"), 0
+		err := json.Unmarshal([]byte(said), &services)
+		for _, s := range services.Items {
+			if slices.ContainsFunc(s.BackEnds, func(b api.Target) bool { return b.URI == name && b.State == "drained" }) {
+				drained++
+			}
+		}
+		if err != nil || drained != members {
+			t.Fatalf("want a drain on %d members: %v\n%s", members, err, said)
 		}
 	}
 	first.Command("drain", "--backend", name, "--member", "all")
