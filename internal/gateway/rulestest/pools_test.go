@@ -111,7 +111,7 @@ func survivesDroppedHandshake(c *poolCell) {
 }
 
 func sharesPins(c *poolCell) {
-	c.start(element("kz:connect.policy", "hash"), element("kz:connect.hash", "cookie:sid"))
+	c.start(element("kz:connect.policy", "hash"), element("kz:connect.hash", "cookie:sid"), element("kz:connect.drain.sessions", "move"))
 	logins := []func(string, ...string) *poolClient{c.request, c.request, c.socket, c.socket}
 	for _, login := range logins {
 		first, cookies := login("/login"), "Cookie: "

@@ -69,6 +69,7 @@ var returnRules = map[string]func(*returnCell){
 		c.refuses(lost, func(r *roamer) { r.who = c.bystander })
 	},
 	"other-credentials": func(c *returnCell) {
+		c.service.properties += element("kz:client.credentials", "auto")
 		c.roamer.credentials = []string{"Cookie: sid=ann; cart=1", "Authorization: Bearer ann"}
 		c.begin()
 		c.roamer.credentials[0] = "Cookie: cart=2; sid=ann"
@@ -84,7 +85,6 @@ var returnRules = map[string]func(*returnCell){
 		c.roamer.want("undisturbed")
 	},
 	"any-credential": func(c *returnCell) {
-		c.service.properties += element("kz:client.credentials", "any")
 		c.roamer.credentials = []string{"Cookie: who=a1n2n3f4e5d6c7b8; rl_session=1a9b8c7d6e5f4a3b; cart=1"}
 		c.begin()
 		c.roamer.credentials[0] = "Cookie: who=a1n2n3f4e5d6c7b8; rl_session=2a9b8c7d6e5f4a3b; cart=2"

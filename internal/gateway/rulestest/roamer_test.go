@@ -84,7 +84,7 @@ func (r *roamer) requestOnce(address string, lines []string) (*http.Response, er
 // begin opens a session at the first member, and receives one message.
 func (r *roamer) begin() {
 	r.site.t.Helper()
-	ask := map[resumption]string{bySocket: "Kz-Session: word", byEventID: "Accept: */*", byOffset: "Kz-Session: stream"}[r.by]
+	ask := map[resumption]string{bySocket: "Kz-Session: word", byEventID: "Accept: text/event-stream", byOffset: "Kz-Session: stream"}[r.by]
 	before, _ := r.site.backend.counts()
 	res := r.request(r.site.behind, ask)
 	defer r.site.t.Cleanup(func() { res.Body.Close() })
