@@ -16,7 +16,7 @@ func TestKaazingConventionsFlag(t *testing.T) {
 		_, _ = io.WriteString(w, r.Method+" "+r.RequestURI)
 	}))
 	t.Cleanup(backend.Close)
-	for mode, want := range map[string]string{"": "DELETE /x", "on": "DELETE /x", "off": "GET /;delete/x"} {
+	for mode, want := range map[string]string{"": "GET /;delete/x", "on": "DELETE /x", "off": "GET /;delete/x"} {
 		front := "http://" + freeport.At(t, "127.0.0.1")
 		newShell(t, "KZFAST_KAAZING_CONVENTIONS="+mode).start("", "run", "--front", front, "--behind", backend.URL)
 		if _, got := fetch(t, http.DefaultTransport, front+"/;delete/x", "X-Origin", "a", "X-Origin-a", "a"); got != want {

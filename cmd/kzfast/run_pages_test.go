@@ -53,7 +53,7 @@ func (s namedSite) mustGet(status int, method, path, origin string, headers ...s
 
 func TestOwnPageLoadsUnderAHostName(t *testing.T) {
 	t.Parallel()
-	s := runNamedSite(t, "--files . --behind /api=BACKEND --pages https://friend.test")
+	s := runNamedSite(t, "--files . --behind /api=BACKEND --pages https://friend.test --kaazing-conventions on")
 	for _, path := range []string{"/index.html", "/api/x"} {
 		for _, own := range []string{"http://" + siteHost, "https://" + siteHost} {
 			s.mustGet(200, "HEAD", path, own)
@@ -120,7 +120,7 @@ func TestAllowMethodsLimitsOnlyOtherSites(t *testing.T) {
 
 func TestBrowserVouchesForAnOwnPage(t *testing.T) {
 	t.Parallel()
-	s := runNamedSite(t, "--files . --behind /api=BACKEND --pages https://friend.test")
+	s := runNamedSite(t, "--files . --behind /api=BACKEND --pages https://friend.test --kaazing-conventions on")
 	for site, status := range map[string]int{"same-origin": 200, "same-site": 403, "cross-site": 403, "": 403} {
 		// A proxy has replaced Host.
 		s.mustGet(status, "GET", "/index.html", "http://app.localhost:3000", "Sec-Fetch-Site", site)
