@@ -171,6 +171,10 @@
     <kz:access.log>../log/access-{{.Number}}.log</kz:access.log>
     <!-- Files that KAAZING's JavaScript client needs where WebSockets are blocked. -->
     <kz:bridge.directory>../web/bridge</kz:bridge.directory>
+{{- if not .Shared}}
+    <!-- A drained member keeps its port open and redirects clients, because Chrome tries only the first address in a hosts file. -->
+    <kz:drain.mode>gradual</kz:drain.mode>
+{{- end}}
   </kz:gateway>
 
 </gateway-config>
