@@ -32,7 +32,7 @@ func (g *generator) resumableSocket() *resume.SocketSnapshot {
 	k := random[resume.SocketSnapshot](g.sample)
 	k.MoreFlags &= endDue
 	k.Receiver, k.Out, k.Flags = g.life(g.pair("ws", g.dialedWebSocket())), g.replayBuffer(), opening|paused
-	if len(k.Out.Records) == 0 { // only saved bytes can be unsent
+	if k.Unsent = int32(len(k.Out.Records)); k.Link != nil { // it must count whole records, and a link may take them at once
 		k.Unsent = 0
 	}
 	k.Inbox = replay.AppendRecord(nil, &wsproto.Frame{Op: wsproto.OpText, Fin: true}).B
