@@ -34,6 +34,8 @@ func TestProxyToWebSocket(t *testing.T) {
 				return
 			case bytes.HasPrefix(p, []byte("close ")):
 				c.Reply(0x88, append([]byte{0x0f, 0xa1}, p[6:]...)) // 4001
+			case first == 0x89:
+				c.Reply(0x8a, p)
 			case string(p) == "vanish":
 				return
 			default:

@@ -114,9 +114,6 @@ type Route struct {
 	// Request has the rules for request headers. The HTTP handler or the service applies them to the route's own
 	// requests. This package applies them to other routes' requests whose URL could match this route. See owners.go.
 	Request headers.Rules
-	// BehindGateway is set if every request comes through a tunnel or a pipe from a service that has read it. That
-	// service's forwarding headers are trusted.
-	BehindGateway bool
 	// Response edits the headers of handshake responses, including a backend's refusals. It may be nil.
 	Response        *headers.Edit
 	HandlerResponse *headers.Edit // Edits the headers of responses that the HTTP handler generates. It may be nil.

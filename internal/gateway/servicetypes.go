@@ -128,6 +128,7 @@ func requestRules(c *conf.Service) (r headers.Rules) {
 	case c.Proxy != nil:
 		r = headers.Rules{Edit: requestEdit(&c.Proxy.Headers), FiltersForwarding: true, Injected: headers.InHandshake}
 	}
+	r.BehindGateway = c.AcceptOptions.BehindGateway
 	if r.Edit != nil && r.Edit.User != "" {
 		r.UserFields = []string{r.Edit.User}
 	}

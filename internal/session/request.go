@@ -32,13 +32,7 @@ type Request struct {
 	Origin  []byte        // Origin is the web origin of the client's page, or nil.
 	ID      string        // ID identifies the request in logs and to backends. It is empty if request IDs are disabled.
 
-	// IsOriginClaimed is set if Origin was taken from the URL of a GET request, where any web page can forge it. Such
-	// an origin is not forwarded to backends.
-	IsOriginClaimed bool
-
-	// ClaimsProxy is set if an untrusted sender's forwarding headers have been removed from Fields, and ClaimsPrefix if
-	// X-Forwarded-Prefix was among them.
-	ClaimsProxy, ClaimsPrefix bool
+	Claims
 
 	// These fields describe the authenticated user. They are empty if the route requires no login.
 	Principal string
@@ -56,6 +50,17 @@ type Request struct {
 	WaitingSince time.Time // WaitingSince is when the client began to wait for a [HandshakeFunc], possibly in the previous process. Zero means now.
 	Begun        any       // Begun is the state that the service returned in [HandshakeResponse].Begun, or nil.
 	Kaazing      bool      // The client used KAAZING's extended handshake, and expects the close codes of KAAZING Gateway.
+}
+
+// Claims records what the sender of a [Request] has stated without proof.
+type Claims struct {
+	// IsOriginClaimed is set if Origin was taken from the URL of a GET request, where any web page can forge it. Such
+	// an origin is not forwarded to backends.
+	IsOriginClaimed bool
+
+	// ClaimsProxy is set if an untrusted sender's forwarding headers have been removed from the request, and ClaimsPrefix if
+	// X-Forwarded-Prefix was among them.
+	ClaimsProxy, ClaimsPrefix bool
 }
 
 // CloneTarget returns a deep copy of the parts of r that may be forwarded to a backend: the host, path, query, header

@@ -38,6 +38,7 @@ func FirstEvent(t *testing.T, target, name, value string) (r EventReply) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	req.Header.Set("Accept", "text/event-stream")
 	if name != "" {
 		req.Header.Set(name, value)
 	}

@@ -33,18 +33,18 @@ func (m *Members) LeftOut(now time.Time) (list []api.Trouble) {
 			}})
 		}
 	}
-	raise("member_left_out", "refused as cluster members: %s; there is no cluster key, and no <connect> of %s lists them", m.excluded(now))
+	raise("member_left_out", "refused as cluster members: %s; there is no cluster key, and no <connect> of %s lists them", refusedIDs(m.leftOut.active(now)))
 	if m.Joined != nil {
 		raise("member_not_admitted", "refused by the cluster members %s; they have no cluster key, and no <connect> there lists %s", m.Joined.ExcludedBy())
 	}
 	return list
 }
 
-// excluded returns the members that have recently been refused. A host whose port is unknown is omitted if it also
+// refusedIDs names refused members. A host whose port is unknown is omitted if it also
 // appears with a port.
-func (m *Members) excluded(now time.Time) []string {
+func refusedIDs(refused []outsider) []string {
 	var all []string
-	for _, o := range m.leftOut.active(now) {
+	for _, o := range refused {
 		all = append(all, o.ID)
 	}
 	return slices.DeleteFunc(slices.Clone(all), func(id string) bool {

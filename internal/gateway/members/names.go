@@ -34,7 +34,7 @@ func (m *Members) CheckPublicNames(ctx context.Context) (list []api.Finding) {
 			list = append(list, checkFloating(ctx, a, []netip.Addr{addr}, own)...)
 			continue
 		}
-		leads := m.everyAddress(ctx, host)
+		leads := everyAddress(ctx, m.Dialer.Names, host)
 		hit := func(addrs []netip.Addr) bool {
 			return slices.ContainsFunc(leads, func(a netip.Addr) bool { return slices.Contains(addrs, a) })
 		}
@@ -67,9 +67,9 @@ func publicAccepts(c *conf.Config) (list []*conf.Accept) {
 }
 
 // everyAddress looks a name up until it brings nothing new: some servers give one address at a time.
-func (m *Members) everyAddress(ctx context.Context, host string) (all []netip.Addr) {
+func everyAddress(ctx context.Context, names *resolver.Resolver, host string) (all []netip.Addr) {
 	for {
-		found, err := m.Dialer.Names.Query(ctx, host)
+		found, err := names.Query(ctx, host)
 		before := len(all)
 		if all = resolver.IPv4First(append(all, found...)); err != nil || len(all) == before {
 			return all

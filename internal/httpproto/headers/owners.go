@@ -13,6 +13,9 @@ type Rules struct {
 	FiltersForwarding bool        // the client's Forwarded and X-Forwarded-* are not forwarded unchanged
 	Injected          *Forwarding // the forwarding fields written in their place, or nil
 	UserFields        []string    // the fields that name the user, set by Edit or by an authentication server
+	// BehindGateway is set if every request comes through a tunnel or a pipe from a service that has read it. That
+	// service's forwarding headers are trusted.
+	BehindGateway bool
 	// Foreign removes the client's fields in which other services name the user to the same backend. Unlike Edit, it
 	// leaves the values of owners alone.
 	Foreign *Edit

@@ -63,10 +63,10 @@ func (ls *Listeners) Trusts(r *session.Route, t front.Client) bool {
 // VerifiesClients reports whether any socket asks for client certificates. ls may be nil.
 func (ls *Listeners) VerifiesClients() bool { return ls != nil && len(ls.clientCAs) > 0 }
 
-// clientCAsOf returns the stores of CAs that the accepts on k verify their clients against.
-func (ls *Listeners) clientCAsOf(k *socket) (stores []*certs.Store) {
+// clientCAs returns those of all stores, by file, that the accepts on k verify their clients against.
+func (k *socket) clientCAs(all map[string]*certs.Store) (stores []*certs.Store) {
 	for _, file := range k.caFiles {
-		stores = append(stores, ls.clientCAs[file])
+		stores = append(stores, all[file])
 	}
 	return stores
 }

@@ -35,7 +35,7 @@ func OwnershipOf(r *front.Route, c *conf.Service, a *conf.Accept, earlier []*fro
 	}
 	o.Restricts = r.NeedsLogin() || limits != nil || len(service.CrossSite) > 0 || r.MaxBody > 0 || r.RefusalStatus != 0
 	switch p := service.HTTPProxy; {
-	case p == nil && c.ConnectOptions.NoOrigin && r.BehindGateway: // the outer gateway's X-Forwarded-Host is passed on
+	case p == nil && c.ConnectOptions.NoOrigin && r.Request.BehindGateway: // the outer gateway's X-Forwarded-Host is passed on
 		o.PassedHosts = (&headers.Rules{Edit: r.Request.Edit}).PassedHosts(headers.Hosts{Any: true})
 	case p == nil: // any other proxy service replaces both forwarding headers
 	case p.UseForwarded != mode.Inject && len(c.AcceptOptions.TrustedProxies) == 0:
@@ -43,7 +43,7 @@ func OwnershipOf(r *front.Route, c *conf.Service, a *conf.Accept, earlier []*fro
 	default:
 		o.PassedHosts = r.Request.PassedHosts(r.Hosts)
 	}
-	o.PassedHosts.NeedsTrust = r.Request.FiltersForwarding && !r.BehindGateway
+	o.PassedHosts.NeedsTrust = r.Request.FiltersForwarding && !r.Request.BehindGateway
 	return o
 }
 

@@ -89,7 +89,7 @@ func (ls *Listeners) newShaker(k *socket) (*engine.Handshaker, error) {
 		t.NextProtos = []string{protocolHTTP2, "http/1.1"}
 	}
 	if t.ClientAuth != tls.NoClientCert {
-		authorities := trust.Union(ls.clientCAsOf(k))
+		authorities := trust.Union(k.clientCAs(ls.clientCAs))
 		t.GetConfigForClient = func(*tls.ClientHelloInfo) (*tls.Config, error) {
 			now := t.Clone()
 			now.ClientCAs = authorities() // they may have changed
