@@ -14,10 +14,13 @@ import (
 
 const mcpSession = "Mcp-Session-Id: s"
 
+// idsForListeners is the property without which the GET stream of an MCP session gets no event IDs.
+var idsForListeners = []string{"kz:client.event.ids", "all"}
+
 func TestMCPListenerOfAnEarlyRevisionResumes(t *testing.T) {
 	t.Parallel()
 	for _, revision := range []string{"Mcp-Protocol-Version: 2025-06-18", "X-No-Revision: as in 2025-03-26"} {
-		s := newScriptedSite(t, "1.3")
+		s := newScriptedSite(t, idsForListeners...)
 		r, b := s.open("GET", acceptEvents, mcpSession, revision)
 		b.send <- "data: a\n\n"
 		id := r.want("data: a\nid: ID\n\n")
@@ -71,7 +74,7 @@ func TestNewMCPListenerDisplacesTheAbsentOne(t *testing.T) {
 	t.Parallel()
 	for name, lines := range mcpListeners {
 		t.Run(name, func(t *testing.T) {
-			s := newScriptedSite(t, "1.3")
+			s := newScriptedSite(t, idsForListeners...)
 			s.wantDisplacement(s, s.openAndLeave(lines...), lines...)
 		})
 	}
@@ -79,7 +82,7 @@ func TestNewMCPListenerDisplacesTheAbsentOne(t *testing.T) {
 
 func TestNewMCPListenerDisplacesOneFromBeforeAnUpgrade(t *testing.T) {
 	t.Parallel()
-	s, lines := newScriptedSite(t, "1.3"), mcpListeners["2025-06-18"]
+	s, lines := newScriptedSite(t, idsForListeners...), mcpListeners["2025-06-18"]
 	absent := s.openAndLeave(lines...)
 	s.ReplaceProgram()
 	s.Reload()
@@ -120,7 +123,8 @@ func newScriptedCluster(t *testing.T, key string) (first, second *scriptedSite) 
 	for _, m := range r.Members {
 		m.Env = append(m.Env, "KZFAST_CLUSTER_KEY="+key)
 	}
-	r.RunCluster(harness.Svc("app", "http.proxy", "http", "/", harness.Elements("connect", backend.URL+"/"), harness.Props("kz:client.grace", "10 minutes")))
+	r.RunCluster(harness.Svc("app", "http.proxy", "http", "/", harness.Elements("connect", backend.URL+"/"),
+		harness.Props(append([]string{"kz:client.grace", "10 minutes"}, idsForListeners...)...)))
 	harness.Eventually(t, harness.Patience, func() bool { return second.gauge("gateway_cluster_members") == 2 }, "the members have not met")
 	return first, second
 }

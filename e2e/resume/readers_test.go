@@ -36,7 +36,7 @@ type backendRequest struct {
 	ended  <-chan struct{}
 }
 
-func newScriptedSite(t *testing.T, defaults string, properties ...string) *scriptedSite {
+func newScriptedSite(t *testing.T, properties ...string) *scriptedSite {
 	r := harness.NewRig(t, 1)
 	s := &scriptedSite{Member: r.Members[0], t: t, requests: make(chan *backendRequest, 8)}
 	backend := httptest.NewServer(s)
@@ -44,7 +44,6 @@ func newScriptedSite(t *testing.T, defaults string, properties ...string) *scrip
 		backend.CloseClientConnections()
 		backend.Close()
 	})
-	s.Env = append(s.Env, "KZFAST_DEFAULTS="+defaults)
 	r.Run(0, harness.Svc("app", "http.proxy", "http", "/", harness.Elements("connect", backend.URL+"/"),
 		harness.Props(append(properties, "kz:client.grace", "10 minutes")...)))
 	return s
@@ -186,7 +185,7 @@ func (s *scriptedSite) wantUntouched(method string, lines ...string) {
 
 func TestOnlyReadersThatMayReturnGetIDs(t *testing.T) {
 	t.Parallel()
-	s := newScriptedSite(t, "1.4")
+	s := newScriptedSite(t)
 	s.wantUntouched("GET")
 	s.wantUntouched("POST", "Accept: */*")
 	s.wantUntouched("POST", "Accept: application/json")
@@ -198,13 +197,13 @@ func TestOnlyReadersThatMayReturnGetIDs(t *testing.T) {
 		b.send <- "data: a\n\ndata: b\n\n"
 		s.request("GET", r.want("data: a\nid: ID\n\n")).want("data: b\nid: ID\n\n")
 	}
-	newScriptedSite(t, "1.4", "kz:client.event.ids", "none").wantUntouched("GET", acceptEvents)
+	newScriptedSite(t, "kz:client.event.ids", "none").wantUntouched("GET", acceptEvents)
 }
 
 func TestMCPClientsThatDoNotReturnAreLeftAlone(t *testing.T) {
 	t.Parallel()
-	for _, defaults := range []string{"1.3", "1.4"} {
-		s := newScriptedSite(t, defaults)
+	for _, ids := range []string{"accept", "all"} {
+		s := newScriptedSite(t, "kz:client.event.ids", ids)
 		s.wantUntouched("POST", acceptMCP, "Mcp-Protocol-Version: 2026-07-28")
 		s.wantUntouched("POST", acceptMCP, "Mcp-Protocol-Version: 2027-01-01")
 		s.wantUntouched("GET", acceptEvents, "Mcp-Session-Id: s", "Mcp-Protocol-Version: 2026-07-28")
@@ -213,7 +212,7 @@ func TestMCPClientsThatDoNotReturnAreLeftAlone(t *testing.T) {
 
 func TestGreetingWithoutAnIDKeepsTheBackendsCursor(t *testing.T) {
 	t.Parallel()
-	s := newScriptedSite(t, "1.3")
+	s := newScriptedSite(t)
 	r, b := s.open("GET", acceptEvents)
 	b.send <- "data: hello\n\nid: 0\ndata: 0\n\n"
 	behindGreeting := r.want("data: hello\nid: ID\n\n")
@@ -231,7 +230,7 @@ func TestGreetingWithoutAnIDKeepsTheBackendsCursor(t *testing.T) {
 
 func TestReturnThatIsTooOldFreesTheBackend(t *testing.T) {
 	t.Parallel()
-	s := newScriptedSite(t, "1.4", "kz:client.window", "4k")
+	s := newScriptedSite(t, "kz:client.window", "4k")
 	r, b := s.open("GET", acceptEvents)
 	var ids []string
 	for range 8 {
@@ -247,7 +246,7 @@ func TestReturnThatIsTooOldFreesTheBackend(t *testing.T) {
 func TestMCPListenerWithANewTokenFreesTheBackend(t *testing.T) {
 	t.Parallel()
 	const session, revision = "Mcp-Session-Id: s", "Mcp-Protocol-Version: 2025-11-25"
-	s := newScriptedSite(t, "1.3")
+	s := newScriptedSite(t, idsForListeners...)
 	r, b := s.open("GET", session, revision, "Authorization: Bearer old")
 	b.send <- "data: a\n\n"
 	id := r.want("data: a\nid: ID\n\n")
@@ -258,7 +257,7 @@ func TestMCPListenerWithANewTokenFreesTheBackend(t *testing.T) {
 
 func TestReturnToAFinishedMCPCallReachesNoBackend(t *testing.T) {
 	t.Parallel()
-	s := newScriptedSite(t, "1.4")
+	s := newScriptedSite(t)
 	for revision, isPrimed := range map[string]bool{"2025-06-18": false, "2025-11-25": true} {
 		r, b := s.open("POST", acceptMCP, "Mcp-Protocol-Version: "+revision)
 		if isPrimed {
@@ -278,7 +277,7 @@ func TestReturnToAFinishedMCPCallReachesNoBackend(t *testing.T) {
 // One request is upgraded before its response begins, and one afterwards.
 func TestReadersAndCredentialsOutlastAnUpgrade(t *testing.T) {
 	t.Parallel()
-	s := newScriptedSite(t, "1.4")
+	s := newScriptedSite(t)
 	passive, toPassive := s.open("GET")
 	begun, toBegun := s.open("GET", acceptEvents, "Cookie: sid=ann")
 	waiting, toWaiting := s.open("GET", acceptEvents, "Cookie: sid=old", "X-Set-Cookie: sid=ann; Path=/")

@@ -65,7 +65,6 @@ func TestStrangerWithALoggedReturnGetsNothing(t *testing.T) {
 	t.Parallel()
 	const count = 100
 	s, start := newSite(t), make(chan struct{})
-	s.properties = []string{"kz:client.credentials", "any"}
 	s.proxyTo(func(w http.ResponseWriter, req *http.Request) { sendRecords(w, req, count, false, start) })
 	proxy := new(loggingProxy)
 	readTo, isWhole := s.records(&client.Transport{Base: proxy, Silence: -1}), make(chan bool, 1)
@@ -100,7 +99,6 @@ func TestStrangerWithALoggedReturnGetsNothing(t *testing.T) {
 func TestStrangerWithAnEventIDGetsNothing(t *testing.T) {
 	t.Parallel()
 	s, events := newSite(t), make(chan string, 1)
-	s.properties = []string{"kz:client.credentials", "any"}
 	s.proxyTo(func(w http.ResponseWriter, req *http.Request) {
 		if !strings.Contains(req.Header.Get("Cookie"), loginCookie) {
 			w.WriteHeader(http.StatusUnauthorized)
@@ -123,7 +121,7 @@ func TestStrangerWithAnEventIDGetsNothing(t *testing.T) {
 		}
 		return id
 	}
-	lines := bufio.NewReader(s.get(s.Members[0].Addr(), "/", "Cookie", loginCookie+"; cart=1; rl_session=1-6e1b4d9a0c7f3528").Body)
+	lines := bufio.NewReader(s.get(s.Members[0].Addr(), "/", "Accept", "text/event-stream", "Cookie", loginCookie+"; cart=1; rl_session=1-6e1b4d9a0c7f3528").Body)
 	id := next(lines, "first")
 	parts := strings.Split(id, ".")
 	s.atEveryStage(func(address string) {

@@ -14,7 +14,7 @@ import (
 func TestBurstForAnAbsentClientFitsTheWindow(t *testing.T) {
 	t.Parallel()
 	const window, count = 256 << 10, 10000
-	s := newScriptedSite(t, "1.4")
+	s := newScriptedSite(t)
 	r, b := s.open("GET", acceptEvents)
 	b.send <- "data: first\n\n"
 	id := r.want("data: first\nid: ID\n\n")
