@@ -35,8 +35,8 @@ var (
 	}}
 
 	// A proxy in front has checked the method and the path as they were sent. A balancer may serve a request itself.
-	webSites = condition{"for an `http.proxy`, and a `balancer` with only `http` and `https` accepts", func(_ *node, s *Service) bool {
-		return s.HTTPProxy != nil || s.Type == "balancer" && !slices.ContainsFunc(s.Accepts, func(a *Accept) bool { return !slices.Contains(httpSchemes, a.URI.Scheme) })
+	webSites = condition{"for an `http.proxy`, a `directory`, and a `balancer` with only `http` and `https` accepts", func(_ *node, s *Service) bool {
+		return s.HTTPProxy != nil || s.Directory != nil || s.Type == "balancer" && !slices.ContainsFunc(s.Accepts, func(a *Accept) bool { return !slices.Contains(httpSchemes, a.URI.Scheme) })
 	}}
 )
 

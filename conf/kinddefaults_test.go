@@ -10,8 +10,12 @@ import (
 // defaultsByKind has, for each shape of service, the options whose values differ between the kinds of file, with the
 // values of a kzfast file and of a KAAZING file.
 var defaultsByKind = map[string]struct{ kind, accept, connect, properties, kzfast, kaazing string }{
-	"echo":  {"echo", "ws://a/", "", "", "ws.maximum.message.size=32M", "ws.maximum.message.size=128k"},
-	"files": {"directory", "http://a/", "", "directory=./x", "welcome-file=index.html kz:dot.paths=configuration", "welcome-file=none kz:dot.paths=web-root"},
+	"echo": {"echo", "ws://a/", "", "", "ws.maximum.message.size=32M", "ws.maximum.message.size=128k"},
+	"files": {
+		"directory", "http://a/", "", "directory=./x",
+		"welcome-file=index.html kz:dot.paths=configuration kz:kaazing.conventions=off",
+		"welcome-file=none kz:dot.paths=web-root kz:kaazing.conventions=on",
+	},
 	"site": {
 		"http.proxy", "http://a/", "http://b.test/", "",
 		"kz:connect.host=public use-forwarded=inject kz:forwarded.header=remove kz:connect.policy=round-robin kz:kaazing.conventions=off",

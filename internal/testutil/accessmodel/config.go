@@ -105,7 +105,7 @@ func newConfig(o Options, r *cost.Recipe) *Config {
 
 // lacksConventions reports whether the conventions are off at a unless its own options say otherwise.
 func (c *Config) lacksConventions(a *Accept) bool {
-	return c.ConventionsOff || !c.IsKaazingFile && a.IsHTTPProxy()
+	return c.ConventionsOff || !c.IsKaazingFile && (a.IsHTTPProxy() || a.Kind == Directory)
 }
 
 // place chooses the kind, host and path of a. There are as many stems as a configuration can have accepts, so one is free.
