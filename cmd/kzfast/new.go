@@ -99,7 +99,7 @@ func writeDraft(cmd *cobra.Command, file string, f newFlags) error {
 		return err
 	}
 	asked := !f.firewall && !f.floating && !slices.ContainsFunc(planFlags, func(name string) bool { return name != "firewall" && cmd.Flags().Changed(name) })
-	plan := &setup.Plan{Firewall: f.firewall, Floating: f.floating}
+	plan := &setup.Plan{Firewall: f.firewall, Floating: f.floating, Reachable: file != "-"} // "-" shows what 'kzfast run' uses
 	var err error
 	if asked {
 		d := newDialog(cmd.InOrStdin(), cmd.ErrOrStderr())

@@ -42,6 +42,21 @@ func TestNewWritesWhatRunUses(t *testing.T) {
 	}
 }
 
+// A member that runs from flags must not listen on further interfaces, which its user has no file to learn of.
+func TestOnlyAFileListensAtEveryAddressOfItsName(t *testing.T) {
+	t.Parallel()
+	flags := strings.Fields("--behind echo --front ws://gw.example.com:8000/ --hosts gw1.example.com,gw2.example.com")
+	const option = "<kz:addresses>"
+	if shown := testkit.Must(output(newNew(), append(flags, "-")...)); strings.Contains(shown, option) {
+		t.Errorf("run uses\n%s", shown)
+	}
+	file := filepath.Join(t.TempDir(), "member.xml")
+	testkit.Must(output(newNew(), append(flags, file)...))
+	if written := string(testkit.Must(os.ReadFile(file))); !strings.Contains(written, option) {
+		t.Errorf("new writes\n%s", written)
+	}
+}
+
 // versionOfDefaults matches a flag, a variable, a value or an attribute that selects a version of the defaults.
 var versionOfDefaults = regexp.MustCompile(`(?i).*(--defaults|_defaults|defaults[ =:"]+1\.\d).*`)
 

@@ -167,4 +167,4 @@ func (p *Plan) ListensEverywhere() bool {
 func (p *Plan) Own() string { return p.address(p.front.at("${member}")) }
 
 // SetsAddresses reports whether the generated configuration sets kz:addresses.
-func (p *Plan) SetsAddresses() bool { return slices.ContainsFunc(p.Members, isDNSName) }
+func (p *Plan) SetsAddresses() bool { return p.Reachable && slices.ContainsFunc(p.Members, isDNSName) }

@@ -25,6 +25,9 @@ type Plan struct {
 	Floating bool
 	// Sticky keeps each client on one backend.
 	Sticky bool
+	// Reachable sets kz:addresses for members that have DNS names. That may open further interfaces, so it is only for
+	// a file, in which its user can see it.
+	Reachable bool
 	// NoRedirect disables the redirect from port 80 to port 443.
 	NoRedirect bool
 
