@@ -19,7 +19,7 @@ func (r *OfAccept) explain(f *front.Refusal) (text, remedy string, at conf.Pos) 
 	}
 	switch f.Reason {
 	case front.NothingBound:
-		return "no service accepts this host and path", "the host and port that clients use must match an <accept> exactly; an accept at 0.0.0.0 matches any host", at
+		return "no service accepts this host and path", "the host and port that clients use must match an <accept> exactly; an accept at 0.0.0.0 matches any host that has no accept of its own, and with kz:host.fallback on, all hosts", at
 	case front.PathBeyond:
 		return "the request path is longer than the service's path", "connect to " + f.Route.Accept, at
 	case front.Withdrawn:
