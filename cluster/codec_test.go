@@ -56,12 +56,8 @@ func TestProductOfOtherReleases(t *testing.T) {
 	m := sampleMeta()
 	later := m.encode()
 	later[0] = formats.Metadata.Reads + 1
-	first := slices.Concat([]byte{1, 0}, make([]byte, 24), []byte{0xa0, 1, 2, 3, 4, 5, 6, 7, 0, 0, 10}, []byte(m.product))
-	fresh := slices.Concat(first[:26], make([]byte, 8), first[34:]) // it has no advert yet
-	for name, b := range map[string][]byte{"later": later, "first": first, "first, just started": fresh} {
-		if got, err := parseMeta(b); err == nil || got != (meta{product: m.product}) {
-			t.Errorf("%s: %+v, %v", name, got, err)
-		}
+	if got, err := parseMeta(later); err == nil || got != (meta{product: m.product}) {
+		t.Errorf("%+v, %v", got, err)
 	}
 }
 

@@ -414,12 +414,12 @@ func TestRelayAsksForLogin(t *testing.T) {
 	start(t, s.realm("Application Basic", "")+
 		"<service><name>balancer</name><accept>ws://"+public+"/echo</accept><type>balancer</type><properties><kz:balancer.mode>relay</kz:balancer.mode></properties>"+
 		"<accept-options><ws.bind>"+hostPort(ip, port)+"</ws.bind></accept-options>"+protected+"</service>"+
-		"<service><name>echo</name><accept>ws://"+hostPort(ip, port)+"/echo</accept><balance>ws://"+public+"/echo</balance><type>echo</type></service>")
+		"<service><name>echo</name><accept>ws://"+hostPort(ip, freeport.New(t))+"/echo</accept><balance>ws://"+public+"/echo</balance><type>echo</type></service>")
 	for _, knows := range []bool{false, true} {
 		c, err := vendorclient.Dial(t.Context(), "ws://"+public+"/echo", vendorclient.Options{
 			Challenge: func(vendorclient.Challenge) (string, bool) { return "Basic " + token("joe"), knows },
-			DialContext: func(ctx context.Context, network, _ string) (net.Conn, error) {
-				return new(net.Dialer).DialContext(ctx, network, hostPort(ip, port))
+			DialContext: func(ctx context.Context, network, addr string) (net.Conn, error) {
+				return new(net.Dialer).DialContext(ctx, network, strings.Replace(addr, public, hostPort(ip, port), 1))
 			},
 		})
 		if err == nil {

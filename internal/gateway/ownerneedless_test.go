@@ -229,15 +229,19 @@ func TestUnsignedHostOfABalancerWithAPattern(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {
 		hasBalancer, isPublic bool
+		hasOwnPort            bool // which lets it have a login that its service lacks
 		replace               []string
 	}{
 		"the balancer serves anybody":    {hasBalancer: true, isPublic: true},
 		"the balancer is on other hosts": {},
-		"the balancer has a login":       {hasBalancer: true, replace: []string{"<type>balancer</type>", "<type>balancer</type>" + protected}},
+		"the balancer has a login":       {hasBalancer: true, hasOwnPort: true, replace: []string{"<type>balancer</type>", "<type>balancer</type>" + protected}},
 		"the balancer only redirects":    {hasBalancer: true, replace: []string{">relay<", ">redirect<"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			b := newSharedBackend(t)
+			if c.hasOwnPort {
+				c.replace = append(c.replace, "<ws.bind>"+b.at, "<ws.bind>"+localAddr(t))
+			}
 			g := start(t, strings.NewReplacer(c.replace...).Replace(b.member("0.0.0.0", c.hasBalancer))+b.virtual("0.0.0.0", "/", "", protected)+
 				b.virtual("0.0.0.0", "/chat/admin/", "", protected)+b.virtual("admin.test", "/", "", protected))
 			claim := func(host string) []string {

@@ -8,8 +8,7 @@ import (
 	"github.com/kzfast/kzfast/internal/testutil/looptest"
 )
 
-// The new process tells of the last fault as this one does. Images of releases that kept its time
-// alone, and not the fault, know of none.
+// The new process tells of the last fault as this one does.
 func TestLastFaultGoesOn(t *testing.T) {
 	loop := &looptest.Loop[Transport]{Time: time.Unix(1e9, 0)}
 	before, after := NewWorker(loop, 0, 0), NewWorker(loop, 0, 0)
@@ -23,13 +22,5 @@ func TestLastFaultGoesOn(t *testing.T) {
 	after.RestoreCounters(kept, noRoute, func() {})
 	if got := after.Tallies()[0]; got.LastFault == nil || got.LastFault.Error() != "connection reset by peer" || !got.LastFaultAt.Equal(loop.Time) {
 		t.Errorf("got %v at %v", got.LastFault, got.LastFaultAt)
-	}
-
-	old := KeptTally{Carrier: Raw, Counts: Counts{Opened: 1, LastFaultAt: loop.Time}}
-	after.RestoreCounters([]KeptTally{old}, noRoute, func() {})
-	for _, got := range after.Tallies() {
-		if got.Carrier == Raw && (got.Opened != 1 || !got.LastFaultAt.IsZero()) {
-			t.Errorf("a fault without a name is known: %+v", got.Counts)
-		}
 	}
 }

@@ -32,8 +32,8 @@ func newServices(t *testing.T, addr netip.AddrPort, o upstream.Options, probe up
 	log := slog.New(slog.DiscardHandler)
 	all := New().NewServices(log, func() bool { return false })
 	s := &Service{
-		Config:    &conf.Service{Name: "app", Connects: []conf.URI{testkit.Must(conf.ParseURI("tcp://app:80"))}},
-		Pool:      upstream.New([]*upstream.Backend{{URI: "tcp://app:80", Addrs: func() []netip.AddrPort { return []netip.AddrPort{addr} }, Probe: probe}}, o, log),
+		Config:    &conf.Service{Name: "app", Connects: []conf.URI{testkit.Must(conf.ParseURI("http://app:80/"))}},
+		Pool:      upstream.New([]*upstream.Backend{{URI: "http://app:80/", Addrs: func() []netip.AddrPort { return []netip.AddrPort{addr} }, Probe: probe}}, o, log),
 		Withdrawn: new(atomic.Bool), State: new(ServiceState), CloseIdle: func() {},
 		Path: func(conf.URI) (*dialer.Path, error) { return new(dialer.Path), nil },
 	}
