@@ -118,9 +118,9 @@ func strayArgument(arg string) error {
 	return fmt.Errorf("run takes no argument; did you mean 'kzfast run --%s %s'?", flag, quoted(arg))
 }
 
-// readEnvironment sets each flag that the command line omits from its environment variable, and records the variables
-// used in taken. If the command line selects either a file or a generated configuration, the variables for the other
-// are ignored. The variables of extraFlags are read only for a generated configuration.
+// readEnvironment sets each flag that the command line omits from its environment variable. If the command line
+// selects either a file or a generated configuration, the variables for the other are ignored. The variables of
+// extraFlags are read only for a generated configuration.
 func readEnvironment(cmd *cobra.Command) error {
 	flags := cmd.Flags()
 	names := []string{"log", "pprof", "verbose", "strict", "data-dir", "member"}

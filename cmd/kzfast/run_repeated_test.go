@@ -48,13 +48,42 @@ func TestRunServesFrontsThatDifferInPortSchemeAndPath(t *testing.T) {
 	}
 }
 
-func TestNotesOfRun(t *testing.T) {
-	t.Parallel()
+// certificateFile writes a certificate for a.test with its key, and returns the path.
+func certificateFile(t *testing.T) string {
+	t.Helper()
 	pem := filepath.Join(t.TempDir(), "a.pem")
 	store, _, err := certs.Make(time.Now().AddDate(1, 0, 0), "a.test")
 	if err := errors.Join(err, os.WriteFile(pem, store, 0o600)); err != nil {
 		t.Fatal(err)
 	}
+	return pem
+}
+
+func TestRunRefusesConflictingValuesOfARepeatedFlag(t *testing.T) {
+	t.Parallel()
+	pem := certificateFile(t)
+	type list = []string
+	for _, tt := range []struct {
+		flags newFlags
+		want  string
+	}{
+		{newFlags{fronts: list{"wss://a.test:81", "ws://a.test:81"}}, "with and without TLS"},
+		{newFlags{fronts: list{"b.test:81", "a.test:81"}, certificates: list{pem, pem}}, "no certificate for b.test"},
+		{newFlags{fronts: list{"a.test:81"}, certificates: list{"gone.pem", pem}}, "--certificate: gone.pem"},
+		{newFlags{hosts: list{"127.0.0.1", "127.0.0.1"}}, "127.0.0.1 is listed twice"},
+		{newFlags{pages: list{"none", "https://a.test"}}, `"none" is not an origin`},
+	} {
+		f := filelessFlags{newFlags: tt.flags}
+		_, err := f.configure(&conf.Options{Define: map[string]string{}}, io.Discard)
+		if err == nil || !strings.Contains(err.Error(), tt.want) {
+			t.Errorf("%+v: got %v, want an error with %q", tt.flags, err, tt.want)
+		}
+	}
+}
+
+func TestNotesOfRun(t *testing.T) {
+	t.Parallel()
+	pem := certificateFile(t)
 	type list = []string
 	for _, tt := range []struct {
 		flags      newFlags
