@@ -236,7 +236,7 @@ func crashLoopStory(d deployment, policy string) story {
 // failedCheckStory lets a working backend fail one health check.
 func failedCheckStory() story {
 	d := deployment{gateways: 1, socketsVia: httpProxy}
-	d.upstream = upstream{hasProbe: true, isSticky: true, newOptions: []string{"kz:connect.probe.failures", "3"}}
+	d.upstream = upstream{hasProbe: true, isSticky: true, options: []string{"kz:connect.probe.failures", "3"}}
 	return story{
 		name: "backend.failed-check", deployment: d, crowd: []group{residents("session", 30, (*user).keepSession)},
 		operate: func(r *run) {

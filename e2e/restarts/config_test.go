@@ -11,7 +11,8 @@ import (
 	"github.com/kzfast/kzfast/e2e/harness"
 )
 
-// memberConfig returns the configuration file of a kzfast gateway. Its defaults are those that kzfast new writes.
+// memberConfig returns the configuration file of a kzfast gateway. It selects the defaults in which the latest release
+// equals this tree.
 func (r *run) memberConfig(i int, clusterKey string) string {
 	m, ports := r.rig.Members[i], r.suite.ports
 	var parts []string
@@ -40,10 +41,7 @@ func (r *run) memberConfig(i int, clusterKey string) string {
 		"kz:probe.listen", hostPort(m.IP, ports.probe),
 		"kz:drain.timeout", fmt.Sprintf("%d ms", drainTimeout.Milliseconds()),
 	)
-	if r.contender.isWorkingTree() {
-		settings += r.deployment.newSettings
-	}
-	parts = append(parts, harness.Elements("kz:gateway", settings+r.contender.settings))
+	parts = append(parts, harness.Elements("kz:gateway", settings+r.deployment.settings+r.contender.settings))
 	return `<gateway-config xmlns:kz="urn:kzfast:config:1" kz:defaults="1.5">` + "\n" + strings.Join(parts, "\n") + "\n</gateway-config>\n"
 }
 
@@ -108,20 +106,14 @@ func (r *run) applicationProperties(isSticky bool) []string {
 	if u.policy != nil {
 		properties = slices.Clone(u.policy)
 	}
-	if u.newPolicy != nil && r.contender.isWorkingTree() {
-		properties = slices.Clone(u.newPolicy)
-	}
 	if u.hasProbe {
 		properties = append(properties, "kz:connect.probe", healthPath)
 	}
-	if r.contender.isWorkingTree() {
-		properties = append(properties, u.newOptions...)
-	}
-	return append(properties, r.retries()...)
+	return slices.Concat(properties, u.options, r.retries())
 }
 
 func (r *run) retries() []string {
-	if r.deployment.upstream.holdsClients && r.contender.isWorkingTree() {
+	if r.deployment.upstream.holdsClients {
 		return []string{"kz:connect.retry.duration", "3 s"}
 	}
 	return nil

@@ -20,7 +20,7 @@ type deployment struct {
 	affinity    string // of that balancer; empty for the default
 	socketsVia  socketService
 	upstream    upstream
-	newSettings string // children of kz:gateway that only the working tree gets
+	settings    string // further children of kz:gateway
 }
 
 var (
@@ -58,16 +58,14 @@ type upstream struct {
 	isSocketIO        bool // the backends are Socket.IO servers
 	hasSocketSessions bool // they start or continue a session in each WebSocket handshake
 	// policy has the properties that replace least connections for pages and WebSockets, and haproxyPolicy the lines.
-	// The working tree gets newPolicy instead, if there is one.
-	policy, newPolicy, haproxyPolicy []string
+	policy, haproxyPolicy []string
 
 	// isPerGateway gives each gateway a backend of its own for the WebSockets.
 	isPerGateway bool
-	// holdsClients gives the working tree a kz:connect.retry.duration as long as HAProxy's retries.
+	// holdsClients gives the gateways a kz:connect.retry.duration as long as HAProxy's retries.
 	holdsClients bool
-	// newOptions alternates between the names and values of further properties of the services for pages and WebSockets.
-	// Only the working tree gets them.
-	newOptions []string
+	// options alternates between the names and values of further properties of the services for pages and WebSockets.
+	options []string
 }
 
 func (u upstream) size() int { return cmp.Or(u.count, 3) }

@@ -33,7 +33,7 @@ func markedDownStory() story {
 func keptPortsStory() story {
 	s := gatewayStory(behindTCPChecks, sigterm, databaseStream)
 	s.name += ".kept-ports"
-	s.deployment.newSettings = harness.Elements("kz:drain.ports", "keep")
+	s.deployment.settings = harness.Elements("kz:drain.ports", "keep")
 	s.operate = stopBehindShutdownSessions
 	s.goals = []goal{atMost(cutTransfers, 0)}
 	return s

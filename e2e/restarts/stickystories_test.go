@@ -23,7 +23,7 @@ func stickyStories() []story {
 		isSocketIO: true, policy: []string{"kz:connect.policy", "hash"}, haproxyPolicy: []string{"balance source"},
 	}
 	byCookie := byAddress
-	byCookie.newOptions, byCookie.haproxyPolicy = ownCookie, slices.Concat(byAddress.haproxyPolicy, haproxyCookie)
+	byCookie.options, byCookie.haproxyPolicy = ownCookie, slices.Concat(byAddress.haproxyPolicy, haproxyCookie)
 	return []story{
 		handshakeSessionStory(),
 		socketIOExampleStory(),
@@ -36,8 +36,7 @@ func stickyStories() []story {
 func handshakeSessionStory() story {
 	d := deployment{gateways: 1, upstream: upstream{
 		hasSocketSessions: true,
-		policy:            []string{"kz:connect.policy", "hash", "kz:connect.hash", "cookie:" + sessionCookie},
-		newPolicy:         []string{"kz:connect.policy", "hash", "kz:connect.hash", "session-cookie:" + sessionCookie},
+		policy:            []string{"kz:connect.policy", "hash", "kz:connect.hash", "session-cookie:" + sessionCookie},
 		haproxyPolicy:     haproxyCookie,
 	}}
 	return story{
@@ -60,7 +59,7 @@ func socketIOExampleStory() story {
 	const clients = 40
 	d := deployment{gateways: 1, socketsVia: httpProxy, upstream: upstream{
 		count: 4, isSocketIO: true, hasProbe: true,
-		policy: []string{"kz:connect.policy", "round-robin"}, newOptions: ownCookie,
+		policy: []string{"kz:connect.policy", "round-robin"}, options: ownCookie,
 		haproxyPolicy: append([]string{"balance roundrobin"}, haproxyCookie...),
 	}}
 	return story{

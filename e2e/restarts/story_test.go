@@ -38,8 +38,6 @@ var (
 	latestRelease = contender{name: "release", release: harness.Latest}
 )
 
-func (c contender) isWorkingTree() bool { return c.release == nil && c != haproxy }
-
 func (c contender) program(t *testing.T) string {
 	switch {
 	case c == haproxy:
