@@ -94,11 +94,18 @@ func (c *Cluster) OnlyNamed(r Resolver) bool {
 	if !c.keyless() {
 		return false
 	}
+	r = Remembered(r)
 	own, others := written, written
 	if h, err := newHost(r); err == nil {
 		own, others = h.reached(c), (&host{r: withCache(r)}).every
 	}
-	return c.admitsOnlyNamed(c.mostExposed(own).reach, c.kind == KaazingFile && c.alone(c.addresses(own), others))
+	from := c.mostExposed(own).reach
+	for _, u := range c.Accepts {
+		if a, err := c.AcceptAddr(u, r); err == nil && a.IsUnspecified() {
+			from = max(from, fromNetwork) // a wildcard also listens at the addresses that the host gets later
+		}
+	}
+	return c.admitsOnlyNamed(from, c.kind == KaazingFile && c.alone(c.addresses(own), others))
 }
 
 // admitsOnlyNamed is [Cluster.OnlyNamed] for a known reach, and the result of [Cluster.alone]. KAAZING Gateway's guide

@@ -122,3 +122,23 @@ func TestWhoJoinsOnAPrivateAddress(t *testing.T) {
 		}
 	}
 }
+
+// An offlineHost has only its loopback interface, as before DHCP has answered.
+type offlineHost struct{ fakeHost }
+
+func (h offlineHost) Interfaces() ([]Interface, error) {
+	all, err := h.fakeHost.Interfaces()
+	return all[:1], err
+}
+
+func TestWildcardAdmitsOnlyNamedMembersBeforeTheHostHasAnAddress(t *testing.T) {
+	for _, accept := range []string{"tcp://0.0.0.0:1", "tcp://[::]:1"} {
+		cfg, ds := Parse("m.xml", []byte(document("<cluster><name>c</name><accept>"+accept+"</accept></cluster>")), Options{})
+		if cfg == nil {
+			t.Fatal(ds)
+		}
+		if !cfg.Cluster.OnlyNamed(offlineHost{}) {
+			t.Errorf("accept %s: anybody can join", accept)
+		}
+	}
+}
