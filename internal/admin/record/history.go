@@ -194,7 +194,7 @@ type KeptColumn struct {
 	Later  []float64 // of the figures after keptFigures
 }
 
-// keptFigures is the number of figures in release 1.5.1, which discards a history that names others.
+// keptFigures is the number of figures that a snapshot names. Release 1.9.0 discards a history that names others.
 const keptFigures = 20
 
 // padded returns one value for each figure, NaN for those that are missing.
@@ -239,9 +239,6 @@ func (h *History) resume(k *KeptHistory) {
 			s.last, s.samples = of.Last, of.Samples
 			for _, c := range of.Columns {
 				if of.Last-c.Step < int64(len(s.columns)) && len(c.Values) == keptFigures {
-					if len(c.Later) == 0 { // release 1.5.1 shows opened as newSessions
-						c.Later = []float64{c.Values[slices.Index(figureNames, "opened")]}
-					}
 					*s.at(c.Step) = padded(c.Values, c.Later)
 				}
 			}

@@ -32,18 +32,9 @@ func TestHistoryOutlastsUpgradesAndRollbacks(t *testing.T) {
 	h.Add(noon.Add(time.Second), &api.Figures{Files: 1, OpenedTotal: 5, ServerErrorsTotal: 7})
 	k := h.Keep()
 	if last := k.Figures[len(k.Figures)-1]; last != "loopLag" {
-		t.Errorf("the figures end with %s, unlike those of release 1.5.1", last)
+		t.Errorf("the figures end with %s, unlike those of release 1.9.0", last)
 	}
 	if got := NewHistory(&k).LastMinute("serverErrors"); got != 7 {
 		t.Errorf("%v server errors, want 7", got)
-	}
-	k.Before, k.Scales[0].Columns[1].Later = k.Before[:keptFigures], nil // as that release writes it
-	h = NewHistory(&k)
-	if got := h.LastMinute("newSessions"); got != 5 {
-		t.Errorf("%v new sessions, want the 5 that were opened", got)
-	}
-	h.Add(noon.Add(2*time.Second), &api.Figures{Files: 1, ServerErrorsTotal: 7})
-	if files, failed := h.LastMinute("files"), h.LastMinute("serverErrors"); files != 3 || failed != 0 {
-		t.Errorf("%v files and %v server errors, want 3 and 0", files, failed)
 	}
 }

@@ -246,7 +246,5 @@ func (k *WebSocketSnapshot) restore(s *Conn) {
 	}
 	if k.Closing != nil {
 		s.ensureExtra().closing = new(*k.Closing)
-	} else if s.State == session.StateClosing { // Snapshots of release 1.5.1 have no Closing field.
-		s.ensureExtra().closing = &Closing{Own: CloseFrame{Code: wsproto.CodeNormal}, Discards: !s.isBackend()}
 	}
 }
