@@ -1,6 +1,7 @@
 <?xml version="1.0" encoding="UTF-8"?>
 <!-- A member of the demo: what `kzfast init` makes, and three more balancers. Behind them is one back end for both members:
-     it counts the messages of each client, and goes on with that after a restart. -->
+     it counts the messages of each client, and goes on with that after a restart. It refuses a handshake with an Origin header,
+     so that no page can bypass the members, and therefore they send it a handshake of their own. -->
 <gateway-config xmlns:kz="urn:kzfast:config:1" xmlns:xi="http://www.w3.org/2001/XInclude">
 
   <xi:include href="conf/cluster-member-1-config.xml"/>
@@ -38,6 +39,9 @@
     <properties>
       <kz:handover>resume</kz:handover>
     </properties>
+    <connect-options>
+      <kz:connect.request>own</kz:connect.request>
+    </connect-options>
     <accept-options>
       <ws.inactivity.timeout>30 seconds</ws.inactivity.timeout>
     </accept-options>
@@ -89,6 +93,9 @@
     <properties>
       <kz:handover>resume</kz:handover>
     </properties>
+    <connect-options>
+      <kz:connect.request>own</kz:connect.request>
+    </connect-options>
     <accept-options>
       <ws.inactivity.timeout>30 seconds</ws.inactivity.timeout>
     </accept-options>
