@@ -53,6 +53,7 @@ func TestWithOpenAIForPythonReadsAnUncutStream(t *testing.T) {
 		t.Skip(err)
 	}
 	s := newSite(t)
+	s.properties = []string{"kz:client.event.ids", "all"} // the SDK sends Accept: application/json
 	s.serve("model_server.mjs", "")
 	client := harness.Start(t, s.Dir, "client", []string{"PYTHONPATH=" + packages, "NO_PROXY=*", "no_proxy=*"}, "python3", s.file("openai_client.py"), s.network.addr)
 	client.WaitFor("\n10\n", 0, 3*harness.Patience) // behind several comments; the SDK is slow to load
