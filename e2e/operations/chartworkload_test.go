@@ -21,11 +21,14 @@ import (
 func TestWithHelmChartKeepsTheObjectsOfTheLatestRelease(t *testing.T) {
 	t.Parallel()
 	version := regexp.MustCompile(`(?m)^ *(helm.sh/chart|app.kubernetes.io/version): .*$`)
-	objects := func(chart, values string, flags ...string) (list []any) {
-		text, err := helm(t, append([]string{"template", "kzfast", chart, "--values", "kubernetes/" + values,
+	objects := func(source, values string, flags ...string) (list []any) {
+		text, err := helm(t, append([]string{"template", "kzfast", source, "--values", "kubernetes/" + values,
 			"--set", "image.tag=same,clusterKey.existingSecret=key,monitoring.alerts=false,monitoring.dashboard=false"}, flags...)...)
 		if err != nil {
 			t.Fatal(text)
+		}
+		if source != chart { // The release's chart writes KAAZING files.
+			text = strings.ReplaceAll(text, ` xmlns="http://xmlns.kaazing.org/2016/06/gateway"`, "")
 		}
 		for document := range strings.SplitSeq(version.ReplaceAllString(text, ""), "\n---\n") {
 			var object any

@@ -21,7 +21,8 @@ configure() {
 <gateway-config>
   <kz:gateway><kz:loops>$1</kz:loops></kz:gateway>
   <service><name>echo</name><accept>ws://127.0.0.1:8000/echo</accept><type>echo</type></service>
-  <service><name>proxy</name><accept>ws://127.0.0.1:8001/</accept><connect>ws://127.0.0.1:8000/echo</connect><type>proxy</type></service>
+  <service><name>proxy</name><accept>ws://127.0.0.1:8001/</accept><connect>ws://127.0.0.1:8000/echo</connect><type>proxy</type>
+    <connect-options><kz:connect.host>back-end</kz:connect.host></connect-options></service>
 </gateway-config>
 END
 }

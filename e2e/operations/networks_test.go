@@ -46,7 +46,7 @@ func TestWithHelmChartInIPv6(t *testing.T) {
 			}
 			for _, m := range members {
 				m.WaitFor(harness.Started, 0, harness.Patience)
-				m.WaitFor("Members [2] {", 0, harness.Patience)
+				m.WaitFor("is now online  members=2", 0, harness.Patience)
 			}
 			at := []string{"[fd77::2]"}
 			if name == "both" {
