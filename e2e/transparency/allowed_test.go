@@ -35,9 +35,11 @@ var allowed = []allowance{
 	{webapp.Grace, keys("client", ".*accepts-events", "Cache-Control"), adds(`no-store`)}, // they contain a secret
 	{webapp.Grace, keys("client", "EventSource .*", "ids"), func(d difference) bool { return eventID.ReplaceAllString(d.gateway, "") == d.direct }},
 
-	// What kzfast.js says to the gateway ends there, as does the compression of its WebSocket. Its fetch can resume only gzip.
+	// What kzfast.js says to the gateway ends there. Its fetch can resume only gzip, and its WebSocket only messages
+	// that are compressed without a context.
 	{webapp.Grace, keys("backend", "POST .*kzfast.*", "Accept-Encoding"), becomes(`gzip`)},
-	{webapp.Grace, keys("backend", ".*kzfast.*", "Kz-Session|Kz-Decodes|Sec-Websocket-Extensions"), becomes(``)},
+	{webapp.Grace, keys("backend", ".*kzfast.*", "Kz-Session|Kz-Decodes"), becomes(``)},
+	{webapp.Grace, keys("backend", ".*kzfast.*", "Sec-Websocket-Extensions"), becomes(`permessage-deflate; server_no_context_takeover; client_no_context_takeover`)},
 	{webapp.Grace, keys("client", "our fetch cross-origin", "url"), func(d difference) bool { return webapp.OwnParameters.ReplaceAllString(d.direct, "") == d.gateway }},
 
 	// The gateway applies CORS to the listed origins, and responds to their preflights.
