@@ -19,7 +19,7 @@ const tunnelRemedy = "add <kz:reverse> with the tunnel endpoint, or remove it"
 
 var protections = []protection{
 	{acceptBlock, "ssl.verify-client", tlsAccepts, "use a wss, https or ssl accept whose TLS ends at this gateway, or remove it"},
-	{acceptBlock, clientCAOption, verifyingClients, "set <ssl.verify-client> to required, or remove it"},
+	{acceptBlock, clientCAOption, verifyingClients, "use a wss, https or ssl accept with <ssl.verify-client> required, or remove it"},
 	{acceptBlock, "kz:reverse.key", innerGateways, tunnelRemedy},
 	{connectBlock, "ssl.verify-client", outerGateways, "move it to <accept-options> to verify clients, or remove it"},
 	{connectBlock, "kz:reverse.key", outerGateways, tunnelRemedy},
