@@ -71,11 +71,12 @@ func startHTTPServices(t *testing.T, constraint string) (old, now *harness.Membe
 		return harness.Props(append([]string{"directory", "file://" + root + "/files", "welcome-file", "index.html"}, more...)...)
 	}
 	full := files("options", "indexes", "kz:range", "on", "location", harness.Elements("patterns", "**/*.txt", "cache-control", "max-age=1 minute"))
-	errorPages, paced := files("error-pages-directory", "errors", "kz:range", "off"), harness.Options("tcp.maximum.outbound.rate", "500MB/s")
-	add("files", "directory", "", full)
-	add("paced", "directory", "", full+paced)
+	errorPages := files("error-pages-directory", "errors", "kz:range", "off")
+	paced, conventions := []string{"tcp.maximum.outbound.rate", "500MB/s"}, []string{"kz:kaazing.conventions", "on"}
+	add("files", "directory", "", full+harness.Options(conventions...))
+	add("paced", "directory", "", full+harness.Options(append(conventions, paced...)...))
 	add("plain", "directory", "", errorPages)
-	add("plain-paced", "directory", "", errorPages+paced)
+	add("plain-paced", "directory", "", errorPages+harness.Options(paced...))
 	add("commandcenter", "directory", "", harness.Props("directory", "/commandcenter"))
 	add("away", "http.redirect", "", harness.Props("location", "http://www.example.com/?a=b", "status-code", "302", "cache-control", "max-age=60"))
 	add("choices", "http.redirect", "", harness.Props("location", "https://www.example.com/", "status-code", "300")+harness.Options("http.server.header", "disabled"))
