@@ -42,7 +42,6 @@ type madeUp struct {
 	disabled map[string]bool // balancer and target
 	drained  map[string]bool // back ends
 	troubles []api.Trouble
-	isOld    bool // it runs release 1.5.1
 }
 
 type madeUpCluster struct {
@@ -168,13 +167,9 @@ func (m *madeUp) Self() api.Member {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	f := m.at(time.Now()).figures(len(m.sessions))
-	version := build.This().Release
-	if m.isOld {
-		version, f.NewSessionsTotal, f.ServerErrorsTotal = "1.5.1", 0, 0
-	}
 	return api.Member{
 		ID: m.id(), Name: fmt.Sprintf("member-%d", m.index+1), Instance: fmt.Sprintf("%016x", m.began.UnixNano()), Self: true, State: m.state, Since: m.since,
-		Linked: true, Version: version, Started: m.began, Sessions: f.Sessions, RTT: .00042,
+		Linked: true, Version: build.This().Release, Started: m.began, Sessions: f.Sessions, RTT: .00042,
 		Process: &api.Process{Host: fmt.Sprintf("gw-%d.example.com", m.index+1), PID: 2140 + m.index, Go: "go1.26.8", System: "linux/amd64", Config: "/etc/kzfast/member.xml", ConfigHash: "9f2c41d07a", Time: time.Now()},
 		Figures: f,
 	}

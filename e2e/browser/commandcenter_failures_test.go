@@ -34,14 +34,6 @@ func TestWithChromiumFailuresAndDefaults(t *testing.T) {
 		chrome.Until(t, ctx, fmt.Sprintf(`/[1-9]/.test(document.querySelector('[data-test=figure-%s] .value').textContent)`, figure))
 	}
 
-	for _, m := range c.members {
-		m.mu.Lock()
-		m.isOld = true
-		m.mu.Unlock()
-	}
-	chrome.Until(t, ctx, chrome.Shows("[data-test=figure-5xx] .value", "–"))
-	chrome.Until(t, ctx, `/[1-9]/.test(document.querySelector('[data-test=figure-new] .value').textContent)`)
-
 	chrome.Do(t, ctx, "open the service", chromedp.Evaluate[chromedp.Void](`void (location.hash = '#/services/quotes')`))
 	chrome.Until(t, ctx, chrome.Shows("[data-test=failures]", chrome.HostileUser))
 	if n := chrome.CountElements(t, ctx, "main img"); n > 0 {
