@@ -187,7 +187,7 @@ func TestTwoTiersLetStreamsFinishThatCannotReturn(t *testing.T) {
 	t.Parallel()
 	stop := func(s *tiers, edge *harness.Member) {
 		edge.Signal(syscall.SIGTERM)
-		edge.WaitFor("Stopping services", edge.Began, harness.Patience)
+		edge.WaitFor("shutdown waiting", edge.Began, harness.Patience)
 		time.Sleep(2 * time.Second) // beyond the time at which it would disconnect them
 		s.awaitProgress()
 		s.finish()
