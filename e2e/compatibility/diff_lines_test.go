@@ -20,6 +20,9 @@ func responseLines(res *http.Response) []string {
 	if res.Close {
 		res.Header.Set("Connection", "close")
 	}
+	if res.ContentLength > 0 && res.Header.Get("Content-Encoding") == "gzip" {
+		res.Header.Set("Content-Length", "*") // A directory switches to a tighter copy, which it makes in the background.
+	}
 	return slices.Concat([]string{fmt.Sprint("status ", res.StatusCode)}, headerLines(res.Header), bodyLines(res.Body))
 }
 

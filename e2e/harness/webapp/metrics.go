@@ -28,6 +28,7 @@ var timeDependent = regexp.MustCompile(`^(` + strings.Join([]string{
 	`gateway_http_file_memory_bytes`,     // cached files expire
 	`gateway_alarms`,                     // timers raise and clear them
 	`gateway_upstream_heartbeats_total`,  // a timer sends health checks
+	`gateway_ws_rtt_seconds_count`,       // a timer sends pings
 	`gateway_management_requests_total`,  // the test polls
 }, "|") + `)$`)
 
