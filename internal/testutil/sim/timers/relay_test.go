@@ -94,7 +94,7 @@ func (c *relayCluster) wantSentBack() {
 
 func TestClientsThatStayRelayedAreShownAndSentBack(t *testing.T) {
 	simulate(t, func(r *rig) {
-		c := r.startRelayCluster(2, settings("kz:drain.timeout", "600"))
+		c := r.startRelayCluster(2, settings("kz:drain.timeout", "600", "kz:drain.mode", "gradual"))
 		m, peer := c.members[0], c.members[1]
 		c.restore()
 		m.awaitSum(0, "gateway_upstream_relaying")

@@ -141,7 +141,7 @@ func TestOuterDrainsAfterInnerWasSilent(t *testing.T) {
 		r.serve("site", respondByPath)
 		outward := byReverse("{ip}")
 		members := r.startCluster(2, outward.outerServices()+
-			service("web", "http://{ip}/web/", "http.proxy", "connect", "http://web.invalid/", "connect-options", outward("http")))
+			service("web", "http://{ip}/web/", "http.proxy", "connect", "http://web.invalid/", "connect-options", outward("http")+elements("kz:reverse.from", "*")))
 		leaver, other := members[0], members[1]
 		r.SetName("balancer.test", leaver.host, other.host)
 		inward := byReverse(leaver.ip)
