@@ -91,7 +91,8 @@ func TestHosts(t *testing.T) {
 //ci:must-run
 func TestHostsMixedWithRelease(t *testing.T) {
 	t.Parallel()
-	old, tree := harness.Latest.Program(t), harness.Kzfast(t)
+	// The tree gets a version of its own, because members of one version must have equal hashes of their configurations.
+	old, tree := harness.Latest.Program(t), harness.LaterRelease(t, "99.9.0")
 	runCells(t, selected(t, harms, "dhcp-renewal.multicast.gw1", "none.names.gw2"), func(t *testing.T, p position) {
 		var alone error
 		if *fullMatrix { // it is known to pass the quick cells
