@@ -90,7 +90,7 @@ func defaultsOf(t *testing.T, program string) results {
 // changedDefaults changes a default that clients see, one that only backends see, a timeout and a count.
 var changedDefaults = []harness.Change{
 	{File: "conf/directory.go", Before: `oneOf("kz:range", "on"`, After: `oneOf("kz:range", "off"`},
-	{File: "conf/httpproxy.go", Before: `oneOf("use-forwarded", "ignore"`, After: `oneOf("use-forwarded", "inject"`},
+	{File: "conf/httpproxy.go", Before: `.when("inject", firstHop)`, After: `.when("exclude", firstHop)`},
 	{File: "conf/httpproxy.go", Before: `"kz:response.timeout", Interval, "60 s"`, After: `"kz:response.timeout", Interval, "61 s"`},
 	{File: "conf/gateway.go", Before: `"kz:drain.failure.threshold", Integer, "3"`, After: `"kz:drain.failure.threshold", Integer, "4"`},
 }
