@@ -69,7 +69,7 @@ func TestProtectionIsAppliedOrAnError(t *testing.T) {
 		"certificates without a CA":           {body: "\n" + service("echo", "wss://h:1/", accepting(required)), security: keys, want: "names no CA"},
 		"optional certificates without a CA":  {body: "\n" + service("echo", "wss://h:1/", accepting("<ssl.verify-client>optional</ssl.verify-client>")), security: keys, want: "names no CA"},
 		"client CAs without a truststore":     {body: service("echo", "wss://h:1/", accepting(required+ownCAs)), security: keys},
-		"client CAs that nothing verifies":    {body: service("echo", "wss://h:1/", accepting("\n"+ownCAs)), want: "set <ssl.verify-client>"},
+		"client CAs that nothing verifies":    {body: service("echo", "wss://h:1/", accepting("\n"+ownCAs)), want: "accept with <ssl.verify-client> required"},
 		"default CAs for one service":         {body: defaults(ownCAs) + service("echo", "wss://h:1/", "") + service("echo", "wss://h:2/", accepting(required))},
 		"missing client CAs":                  {body: service("echo", "wss://h:1/", accepting(required+"\n<kz:client.ca-file>none.pem</kz:client.ca-file>")), want: "cannot be read"},
 		"other CAs on the balancer":           {body: balanced("wss", accepting(required+ownCAs), accepting(required)), want: "different CAs"},

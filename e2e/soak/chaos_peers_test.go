@@ -27,7 +27,7 @@ func (p *chaosTopology) peerServices(g *chaosGateway) string {
 	return chaosService("far web", "http.proxy", p.both("accept", "http", g.IP, string(routeFarWeb))+harness.Elements("connect", "http://far.invalid/"),
 		harness.Props("kz:connect.relay", "on"), harness.Elements("connect-options", harness.Elements("http.transport", "tcp://"+p.uplinks[g.Name].Addr))) +
 		chaosService("pair", "http.proxy", p.both("accept", "http", g.IP, string(routePair))+harness.Elements("connect", p.pair[0].uri(), "connect", p.pair[1].uri()),
-			harness.Props("kz:connect.policy", "round-robin")) +
+			harness.Props("kz:connect.policy", "round-robin", "kz:connect.relay", "off")) +
 		chaosService("acme", "echo", harness.Elements("accept", "wss://"+chaosACMEHost+"/"), harness.Options("wss.bind", "{ip}:"+harness.Itoa(p.acmePort)))
 }
 

@@ -158,6 +158,8 @@ func (p *chaosTopology) outerServices(g *chaosGateway) string {
 	accepts := func(scheme, path string) string { return p.both("accept", scheme, g.IP, path) }
 	connect := func(uri string) string { return harness.Elements("connect", uri) }
 	tunnel := harness.Elements("connect-options", p.tunnelOptions(g)+harness.Elements("socks.timeout", "30"))
+	// The oracle must know which members carry a flow, so only "far web" may connect through a peer.
+	direct := harness.Props("kz:connect.relay", "off")
 	var relays string
 	for _, other := range p.outer {
 		relays += p.both("accept", "ws", balancer, "/"+other.Name)
@@ -165,11 +167,11 @@ func (p *chaosTopology) outerServices(g *chaosGateway) string {
 	services := []string{
 		chaosService("echo", "echo", accepts("ws", "/echo"), chaosLoginRequired),
 		chaosService("chat", "proxy", accepts("ws", "/chat")+connect("ws://"+p.chats[0].authority+"/")+connect("ws://"+p.chats[1].authority+"/"),
-			harness.Props("kz:handover", "resume", "kz:handover.memory", "8M", "kz:connect.policy", "round-robin"), chaosLoginRequired),
-		chaosService("socket", "proxy", accepts("ws", "/socket")+connect("ws://"+p.web.authority+"/")),
-		chaosService("web", "http.proxy", accepts("http", "/web/")+connect("http://"+p.web.authority+"/"), harness.Props("kz:connect.probe", "/health"), chaosLoginRequired),
+			harness.Props("kz:handover", "resume", "kz:handover.memory", "8M", "kz:connect.policy", "round-robin", "kz:connect.relay", "off"), chaosLoginRequired),
+		chaosService("socket", "proxy", accepts("ws", "/socket")+connect("ws://"+p.web.authority+"/"), direct),
+		chaosService("web", "http.proxy", accepts("http", "/web/")+connect("http://"+p.web.authority+"/"), harness.Props("kz:connect.probe", "/health", "kz:connect.relay", "off"), chaosLoginRequired),
 		chaosService("files", "directory", accepts("http", "/files/"), harness.Props("directory", "file://"+filepath.Join(p.Dir, "files"))),
-		chaosService("tcp", "proxy", harness.Elements("accept", "tcp://{ip}:{raw}", "accept", "ssl://{ip}:"+harness.Itoa(p.secureRawPort))+connect("tcp://"+p.tcp.authority)),
+		chaosService("tcp", "proxy", harness.Elements("accept", "tcp://{ip}:{raw}", "accept", "ssl://{ip}:"+harness.Itoa(p.secureRawPort))+connect("tcp://"+p.tcp.authority), direct),
 		chaosService("feed", "broadcast", harness.Elements("accept", "ws://{ip}:{port}/feed", "accept", "sse://{ip}:{port}/news")+connect("tcp://"+p.feedAddr),
 			harness.Props("reconnect.delay", "200", "kz:message.end", `\n`, "kz:resume", "1M")),
 		chaosService("tunnel socket", "proxy", accepts("ws", "/tunnel-socket")+connect("ws://socket.invalid/"), tunnel),
@@ -179,7 +181,7 @@ func (p *chaosTopology) outerServices(g *chaosGateway) string {
 	if !g.noBalancer {
 		services = append(services,
 			chaosService("balancer", "balancer", relays, harness.Props("kz:balancer.mode", "relay"), harness.Options("ws.bind", "{ip}:{port}", "wss.bind", "{ip}:"+harness.Itoa(p.securePort))),
-			chaosService("relayed", "proxy", accepts("ws", "/"+g.Name)+connect("ws://"+p.web.authority+"/")+p.both("balance", "ws", balancer, "/"+g.Name)),
+			chaosService("relayed", "proxy", accepts("ws", "/"+g.Name)+connect("ws://"+p.web.authority+"/")+p.both("balance", "ws", balancer, "/"+g.Name), direct),
 		)
 	}
 	if !g.noSpare {

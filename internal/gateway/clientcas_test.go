@@ -143,7 +143,8 @@ func TestRemovedClientCAEndsItsSessions(t *testing.T) {
 // The member that serves a relayed client applies its own CAs, although the relaying one has verified the client.
 func TestClientCAsBehindARelay(t *testing.T) {
 	t.Parallel()
-	ips := [2]string{freeport.Loopback("127.0.62.31"), freeport.Loopback("127.0.62.32")}
+	ips := [2]string{"127.0.62.31", "127.0.62.32"}
+	freeport.NeedLoopback(t, ips[:]...)
 	own, ann, bob := testkit.ServerIdentity("balancer.example.com", ips[0], ips[1]), testkit.NewIdentity("ann"), testkit.NewIdentity("bob")
 	key, gossip := testkit.Must(conf.MakeKeyFile(filepath.Join(t.TempDir(), "cluster.key"))), freeport.New(t)
 	p := &pair{t: t, ips: ips, port: freeport.New(t)}
