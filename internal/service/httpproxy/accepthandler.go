@@ -67,7 +67,7 @@ func (s *acceptHandler) serve(v loophttp.Requester, rc loophttp.RequestContext) 
 	v.SetRequestHandler(requestHandler{c}) // Set it early, so that the lease is released if a panic ends the request.
 	w.Out = s.appendRequest(w.Out[:0], c, r)
 	c.logAttempt(nil)
-	if (h.o.Redirects > 0 || len(h.o.Upstream.RetryStatus) > 0) && !r.HasBody() {
+	if (h.o.Redirects > 0 || len(h.o.Upstream.RetryStatus) > 0 || !c.connected && v.IsRetry()) && !r.HasBody() {
 		c.requestHead = append(c.requestHead, w.Out...)
 	}
 	if c.connected {

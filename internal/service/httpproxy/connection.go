@@ -59,7 +59,7 @@ type exchange struct {
 	early       *buffers.Buffer // early buffers the request until the backend is connected.
 	buffer      *bodyBuffer     // buffer holds the body that follows early. It is nil unless request buffering applies.
 	unacked     *buffers.Buffer // unacked holds a retryable request on a new connection until the backend has received it.
-	requestHead []byte          // requestHead is a copy of the request head, if a redirect or a retry status may need it.
+	requestHead []byte          // requestHead is a copy of the request head, if a redirect or a resend may need it.
 	trailers    *trailers       // trailers filters the trailers of a chunked request body. It is nil for other requests.
 	redirect    *redirect       // redirect is the last redirect that was followed, or nil.
 

@@ -144,7 +144,7 @@ func (c *connection) Connected() {
 	c.endDial()
 	c.connected = true
 	c.lease.Connected(time.Since(c.since))
-	if c.early != nil { // early is nil if the client has disconnected.
+	if c.early != nil && !c.endDeathCheck(nil) { // early is nil if the client has disconnected.
 		c.sendBuffered()
 	}
 }
@@ -160,6 +160,9 @@ func (c *connection) Acknowledged() {
 
 // onDialError discards the failed socket, and lets the pool try the next endpoint.
 func (c *connection) onDialError(err error) {
+	if c.endDeathCheck(err) {
+		return
+	}
 	c.t.SetHandler(session.Ignore{})
 	c.socket = socket{}
 	if c.rc == nil { // This is a subrequest to an authentication server.
@@ -231,10 +234,14 @@ func (c *connection) mayResend() bool {
 	return !c.req.isResent && !c.requester.IsRetry()
 }
 
+// canRepeatHead reports whether requestHead is the whole request, and may be sent on another connection.
+func (c *connection) canRepeatHead() bool {
+	return len(c.requestHead) > 0 && !c.req.noRetry && c.private == nil && c.redirect == nil && !c.isHTTP2()
+}
+
 // retryElsewhere retries the request at another endpoint if status is configured for that, and reports whether it did.
 func (c *connection) retryElsewhere(status int) bool {
-	canRepeat := len(c.requestHead) > 0 && !c.req.noRetry && c.private == nil && c.redirect == nil && !c.isHTTP2()
-	if !canRepeat || !c.mayResend() || !c.lease.RetryElsewhere(status) {
+	if !c.canRepeatHead() || !c.mayResend() || !c.lease.RetryElsewhere(status) {
 		return false
 	}
 	c.req.isResent = true

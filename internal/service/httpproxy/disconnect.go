@@ -53,6 +53,7 @@ func (c *connection) onDisconnect(err error) {
 		c.onDialError(err)
 	case !c.responding && c.retry():
 		c.close()
+	case !c.responding && c.checkForDeath(err):
 	case errors.Is(err, h2client.ErrPingTimeout):
 		c.fail(err)
 	case errors.Is(err, h2client.ErrTooManyPings):

@@ -27,6 +27,8 @@ type requestInfo struct {
 	upgrade         string    // upgrade lists the protocols that the backend may switch to, or is empty.
 	key             string    // key is the Sec-WebSocket-Key, or "" unless there is exactly one.
 
+	deathCheck deathCheck
+
 	cookie upstream.CookieRequest
 	hints  LocationHints
 	login  headers.Login // login is the user for Options.Request. It is also saved for an unsent request, in case a reload needs it.
