@@ -2,6 +2,7 @@ package front
 
 import (
 	"os"
+	"slices"
 	"time"
 
 	"github.com/kzfast/kzfast/internal/httpproto/compression"
@@ -100,7 +101,8 @@ func (k *RequestContextSnapshot) restoreSession(w *Worker, about *session.Snapsh
 		rc = k.restore(w, t, p.Port(k.Request.Stream, t), r)
 		rc.user = about.User
 		w.Continue(rc, about, &r.Route)
-		rc.maxBody = maxBodyOf(r, w.ownersOf(rc))
+		owners := w.ownersOf(rc)
+		rc.maxBody, rc.cookieLogin = maxBodyOf(r, owners), rc.cookieLogin || slices.ContainsFunc(owners, hasCookieLogin)
 		k.restoreExpiry(rc)
 		if snapshot, ok := k.Visitor.(loophttp.HandlerSnapshot); ok {
 			handler = snapshot.Continue(rc, r.Handler, p)
