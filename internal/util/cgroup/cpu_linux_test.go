@@ -25,6 +25,9 @@ func TestCPUQuota(t *testing.T) {
 			"fs/app/cpu.cfs_quota_us": "150000\n", "fs/app/cpu.cfs_period_us": "100000\n",
 			"fs/cpu.cfs_quota_us": "-1\n", "fs/cpu.cfs_period_us": "100000\n",
 		}, 1.5},
+		"a mount whose source is -": {map[string]string{
+			"1/cgroup": "0::/\n", "1/mountinfo": "29 23 0:25 / /mnt rw - tmpfs - rw\n" + mountV2, "fs/cpu.max": "50000 100000\n",
+		}, 0.5},
 		"no control groups": {nil, math.Inf(1)},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -23,41 +23,36 @@ func Directories(proc, controller string) (dirs []string, v2 bool, err error) {
 	if err != nil {
 		return nil, false, err
 	}
-	mounts, err := self.MountInfo()
+	mounts, err := readMounts(filepath.Join(proc, "self", "mountinfo"))
 	if err != nil {
 		return nil, false, err
 	}
 	if i := slices.IndexFunc(memberships, func(c procfs.Cgroup) bool { return slices.Contains(c.Controllers, controller) }); i >= 0 {
-		return directories(memberships[i].Path, mounts, func(m *procfs.MountInfo) bool {
-			_, has := m.SuperOptions[controller]
-			return m.FSType == "cgroup" && has
+		return directories(memberships[i].Path, mounts, func(m mount) bool {
+			return m.fsType == "cgroup" && slices.Contains(strings.Split(m.options, ","), controller)
 		}), false, nil
 	}
 	if i := slices.IndexFunc(memberships, func(c procfs.Cgroup) bool { return c.HierarchyID == 0 }); i >= 0 {
-		return directories(memberships[i].Path, mounts, func(m *procfs.MountInfo) bool { return m.FSType == "cgroup2" }), true, nil
+		return directories(memberships[i].Path, mounts, func(m mount) bool { return m.fsType == "cgroup2" }), true, nil
 	}
 	return nil, false, nil
 }
 
-// unescape undoes the escapes of /proc/self/mountinfo.
-var unescape = strings.NewReplacer(`\040`, " ", `\011`, "\t", `\012`, "\n", `\134`, `\`).Replace
-
 // directories returns the directories of the cgroup at path and of its ancestors, in the mount that shows the most
 // ancestors. A container's mount begins at the container's own cgroup.
-func directories(path string, mounts []*procfs.MountInfo, matches func(*procfs.MountInfo) bool) (most []string) {
+func directories(path string, mounts []mount, matches func(mount) bool) (most []string) {
 	for _, m := range mounts {
-		below, err := filepath.Rel(unescape(m.Root), path)
-		foreign := strings.HasPrefix(m.Root, "/..") // mounted outside the process's cgroup namespace
+		below, err := filepath.Rel(m.root, path)
+		foreign := strings.HasPrefix(m.root, "/..") // mounted outside the process's cgroup namespace
 		if !matches(m) || foreign || err != nil || !filepath.IsLocal(below) {
 			continue
 		}
-		top := unescape(m.MountPoint)
 		var dirs []string
 		for ; below != "."; below = filepath.Dir(below) {
-			dirs = append(dirs, filepath.Join(top, below))
+			dirs = append(dirs, filepath.Join(m.point, below))
 		}
 		if len(dirs) >= len(most) {
-			most = append(dirs, top)
+			most = append(dirs, m.point)
 		}
 	}
 	return most

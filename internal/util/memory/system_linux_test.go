@@ -114,3 +114,21 @@ func TestGOMEMLIMITOffLeavesTheRuntimeWithoutALimit(t *testing.T) {
 		t.Errorf("the runtime's limit is %d, and the budget %d of %d", m.RuntimeLimit(), m.Budget(), m.Limit())
 	}
 }
+
+func TestOddMountHidesNoLimit(t *testing.T) {
+	for name, mounts := range map[string]string{
+		"a source named -":          "29 23 0:25 / /mnt rw shared:1 - tmpfs - rw\n" + mountV2,
+		"the cgroup's source is -":  "30 23 0:26 / DIR/fs rw shared:2 master:1 - cgroup2 - rw\n",
+		"the cgroup has no source":  "30 23 0:26 / DIR/fs rw - cgroup2  rw\n",
+		"a separator in an option":  mountV2 + "31 23 0:27 / /mnt rw - 9p C: rw,path=a - b\n",
+		"a line longer than 64 KiB": "29 23 0:25 / / rw - overlay overlay lowerdir=" + strings.Repeat("/layer:", 10_000) + "\n" + mountV2,
+		"truncated lines":           "\n29 23\n29 23 0:25 / /mnt rw -\n29 23 0:25 / /mnt rw - cgroup\n" + mountV2,
+	} {
+		t.Run(name, func(t *testing.T) {
+			s, _ := fakeSystem(t, map[string]string{"1/cgroup": "0::/\n", "1/mountinfo": mounts, "fs/memory.max": "67108864\n"})
+			if s.limit != 64*mib {
+				t.Errorf("got a limit of %d bytes, want %d", s.limit, 64*mib)
+			}
+		})
+	}
+}
