@@ -3,8 +3,6 @@ package auth
 import (
 	"context"
 	"crypto/x509"
-	"crypto/x509/pkix"
-	"encoding/asn1"
 	"slices"
 	"time"
 )
@@ -42,25 +40,25 @@ func (m *Certificate) Login(_ context.Context, c *Credentials) ([]string, error)
 	}
 	leaf := c.Chain[0]
 	user := m.User.of(leaf)
-	if len(user) != 1 {
+	if len(user) != 1 || user[0] == "" {
 		return nil, NoCertificateName
 	}
 	if time.Now().After(leaf.NotAfter) { // the handshake may be long ago
 		return nil, CertificateExpired
 	}
 	c.endBy(leaf.NotAfter)
-	return append(user, m.Roles.of(leaf)...), nil
+	return slices.DeleteFunc(append(user, m.Roles.of(leaf)...), func(name string) bool { return name == "" }), nil
 }
 
-// of lists such names of c.
+// of lists such names of c. A value that is not text is listed as "".
 func (n Name) of(c *x509.Certificate) (names []string) {
 	switch n {
 	case CommonName:
-		return attributes(c, 3)
+		return attributes(c, attributeCommonName)
 	case OrganizationalUnit:
-		return attributes(c, 11)
+		return attributes(c, attributeUnit)
 	case Subject:
-		return []string{formatRDNSequence(subject(c))}
+		return []string{formatRDNSequence(subjectOf(c))}
 	case DNSName:
 		return slices.Clone(c.DNSNames)
 	case EmailAddress:
@@ -73,19 +71,12 @@ func (n Name) of(c *x509.Certificate) (names []string) {
 	return names
 }
 
-// subject is what c says its holder is. [x509.Certificate.Subject] has one common name only.
-func subject(c *x509.Certificate) (s pkix.RDNSequence) {
-	_, _ = asn1.Unmarshal(c.RawSubject, &s) // the parser of certificates has read it before
-	return s
-}
-
 // attributes lists the values of an attribute of the subject, by its number below 2.5.4.
 func attributes(c *x509.Certificate, number int) (values []string) {
-	for _, set := range subject(c) {
-		for _, a := range set {
-			if v, ok := a.Value.(string); ok && a.Type.Equal(asn1.ObjectIdentifier{2, 5, 4, number}) {
-				values = append(values, v)
-			}
+	for _, a := range c.Subject.Names {
+		if attributeNumber(a) == number {
+			text, _ := a.Value.(string)
+			values = append(values, text)
 		}
 	}
 	return values
