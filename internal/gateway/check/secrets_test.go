@@ -157,3 +157,47 @@ func TestCostOfSecretWarningsIsLinear(t *testing.T) {
 		t.Errorf("got %.0f allocations for 10 sites and %.0f for 80, want at most 9 times as many", few, many)
 	}
 }
+
+// loadSharedFolder loads a configuration of n includes, whose services all serve the folder of those includes. The
+// folder also holds a key, and n links to the main file.
+func loadSharedFolder(t *testing.T, n int) *conf.Config {
+	t.Helper()
+	files, includes := map[string]string{"web/z.key": privateKey, "a.crt": certificatePEM}, ""
+	for i := range n {
+		name := fmt.Sprint("site", i)
+		files["web/"+name+".xml"] = service(name, "directory", "<directory>file://{dir}/web</directory>")
+		includes += `<xi:include href="web/` + name + `.xml"/>`
+	}
+	files["gateway.xml"] = config(includes + "<security><kz:certificate><kz:file>a.crt</kz:file><kz:key-file>web/z.key</kz:key-file></kz:certificate></security>")
+	cfg, dir := loadFiles(t, files)
+	for i := range n {
+		if err := os.Link(cfg.File, filepath.Join(dir, "web", fmt.Sprint("link", i))); err != nil {
+			t.Fatal(err)
+		}
+	}
+	return cfg
+}
+
+func TestSharedFolderHasOneWarningPerKindOfSecret(t *testing.T) {
+	cfg := loadSharedFolder(t, 200)
+	got := append(SecretWarnings(cfg), SecretLinkWarnings(cfg)...)
+	if len(got) != 3 {
+		t.Fatalf("got %d warnings, want one each for the includes, the key and the links", len(got))
+	}
+	for i, want := range []string{"site0.xml (", "z.key (a private key);", "link0 (a link to"} {
+		text := got[i].Text
+		if !strings.Contains(text, want) || !strings.Contains(text, "199 more services") || strings.Contains(text, "199 more such files") == (i == 1) {
+			t.Errorf("got %q, want %q and the numbers of services and files", text, want)
+		}
+	}
+}
+
+func TestCostOfSharedFolderIsLinear(t *testing.T) {
+	allocations := func(n int) float64 {
+		cfg := loadSharedFolder(t, n)
+		return testing.AllocsPerRun(1, func() { _ = append(SecretWarnings(cfg), SecretLinkWarnings(cfg)...) })
+	}
+	if few, many := allocations(10), allocations(80); many > 9*few {
+		t.Errorf("got %.0f allocations for 10 services and %.0f for 80, want at most 9 times as many", few, many)
+	}
+}

@@ -11,26 +11,36 @@ import (
 	"github.com/kzfast/kzfast/conf"
 )
 
-// A root is a directory whose files clients can request.
+// A root is a directory whose files clients can request. The services that serve the same files share one.
 type root struct {
 	*conf.DirectoryProperties
-	real    string // the directory without symbolic links
-	subject string // names the service and its option in warnings
-	pos     conf.Pos
+	real     string          // the directory without symbolic links
+	services []*conf.Service // at least one
 }
 
-func rootsOf(cfg *conf.Config) (roots []root) {
+func rootsOf(cfg *conf.Config) (roots []*root) {
+	type files struct {
+		real     string
+		dotfiles bool
+	}
+	known := make(map[files]*root)
 	for s := range cfg.Started {
-		if d := s.Directory; d != nil {
-			subject := fmt.Sprintf("service %q: <directory>", s.Name)
-			roots = append(roots, root{d, resolved(d.Directory), subject, s.Pos})
+		d := s.Directory
+		if d == nil {
+			continue
 		}
+		key := files{resolved(d.Directory), d.ServeDotfiles}
+		if known[key] == nil {
+			known[key] = &root{DirectoryProperties: d, real: key.real}
+			roots = append(roots, known[key])
+		}
+		known[key].services = append(known[key].services, s)
 	}
 	return roots
 }
 
 // exposes reports whether the file at path lies in the served directory r, and is not hidden as a dotfile.
-func (r root) exposes(path string) bool {
+func (r *root) exposes(path string) bool {
 	return slices.ContainsFunc(placesOf(path), func(place string) bool {
 		name, ok := nameIn(r.real, place)
 		return ok && !hides(r.DirectoryProperties, name)
@@ -50,10 +60,46 @@ func nameIn(dir, place string) (string, bool) {
 	return filepath.ToSlash(filepath.Join("/", name)), err == nil && filepath.IsLocal(name)
 }
 
-func (r root) warn(path, what string) conf.Diagnostic {
-	return conf.Diagnostic{Pos: r.pos, Rule: "S-10", Severity: conf.Warning, Text: fmt.Sprintf(
-		"%s %s contains %s (%s); requests for it get 404, but a copy would be served, so move it out of the directory, or serve a single file with <kz:body.file>",
-		r.subject, r.Directory, path, what)}
+// An exposure is a secret in a served directory.
+type exposure struct {
+	path string
+	kind string // such as "a private key"
+	link string // the secret's own path, if path is a link to it
+}
+
+// warnings returns one warning for each kind of secret, which names the first and counts the others.
+func (r *root) warnings(exposures []exposure) (found conf.Diagnostics) {
+	counts := make(map[string]int)
+	for _, e := range exposures {
+		counts[e.kind]++
+	}
+	first := r.services[0]
+	for _, e := range exposures {
+		n, isFirst := counts[e.kind]
+		if !isFirst {
+			continue
+		}
+		delete(counts, e.kind)
+		what := e.kind
+		if e.link != "" {
+			what = "a link to " + e.link + ", " + what
+		}
+		found = append(found, conf.Diagnostic{Pos: first.Pos, Rule: "S-10", Severity: conf.Warning, Text: fmt.Sprintf(
+			"service %q%s: <directory> %s contains %s (%s)%s; requests for it get 404, but a copy would be served, so move it out of the directory, or serve a single file with <kz:body.file>",
+			first.Name, andMore(len(r.services)-1, "service"), r.Directory, e.path, what, andMore(n-1, "such file"))})
+	}
+	return found
+}
+
+// andMore returns a phrase such as " and 2 more services", or "" if n is 0.
+func andMore(n int, noun string) string {
+	switch n {
+	case 0:
+		return ""
+	case 1:
+		return " and 1 more " + noun
+	}
+	return fmt.Sprintf(" and %d more %ss", n, noun)
 }
 
 func (l *SecretFiles) describe(path string) string {
@@ -71,9 +117,10 @@ func SecretWarnings(cfg *conf.Config) (found conf.Diagnostics) {
 	}
 	named, folders := l.namedByFolder(), l.Folders()
 	for _, r := range roots {
+		var exposures []exposure
 		for _, path := range named[r.real] {
 			if isSecret, err := l.IsSecret(path); isSecret && err == nil && r.exposes(path) {
-				found = append(found, r.warn(path, l.describe(path)))
+				exposures = append(exposures, exposure{path: path, kind: l.describe(path)})
 			}
 		}
 		for i, folder := range folders {
@@ -82,10 +129,11 @@ func SecretWarnings(cfg *conf.Config) (found conf.Diagnostics) {
 				path = r.Directory
 			}
 			if r.exposes(path) {
-				found = append(found, r.warn(path, l.describe(path)))
+				exposures = append(exposures, exposure{path: path, kind: l.describe(path)})
 				break
 			}
 		}
+		found = append(found, r.warnings(exposures)...)
 	}
 	return found
 }
@@ -111,14 +159,15 @@ func SecretLinkWarnings(cfg *conf.Config) (found conf.Diagnostics) {
 	l, roots := SecretFilesOf(cfg), rootsOf(cfg)
 	secrets := l.existing()
 	for _, r := range roots {
+		var exposures []exposure
 		for name := range walkFiles(r.DirectoryProperties, "", maxEntries/len(roots)) {
 			path := filepath.Join(r.Directory, name)
 			paths := secrets.at(path)
 			if i := slices.IndexFunc(paths, func(s string) bool { return !r.exposes(s) }); i >= 0 {
-				s := paths[i]
-				found = append(found, r.warn(path, "a link to "+s+", "+l.describe(s)))
+				exposures = append(exposures, exposure{path: path, kind: l.describe(paths[i]), link: paths[i]})
 			}
 		}
+		found = append(found, r.warnings(exposures)...)
 	}
 	for _, body := range cfg.BodyFiles() {
 		if paths := secrets.at(body.Path); len(paths) > 0 {
