@@ -2,19 +2,16 @@ package certs
 
 import (
 	"bytes"
-	"crypto/cipher"
 	"crypto/des"
 	"crypto/md5"
 	"crypto/sha1"
 	"crypto/subtle"
 	"crypto/x509"
-	"crypto/x509/pkix"
 	"encoding/asn1"
 	"encoding/binary"
 	"errors"
 	"fmt"
 	"slices"
-	"unicode/utf16"
 )
 
 var errDamaged = errors.New("the key store is damaged")
@@ -206,9 +203,7 @@ func (s *javaStore) class() (fields int) {
 // javaDigest is SHA-1 over the password in UTF-16 and the parts.
 func javaDigest(password string, parts ...[]byte) []byte {
 	h := sha1.New()
-	for _, u := range utf16.Encode([]rune(password)) {
-		h.Write([]byte{byte(u >> 8), byte(u)})
-	}
+	h.Write(utf16BE(password))
 	for _, p := range parts {
 		h.Write(p)
 	}
@@ -222,10 +217,7 @@ var (
 
 // openJavaKey gives the PKCS #8 form of a key sealed with password.
 func openJavaKey(sealed []byte, password string) ([]byte, error) {
-	var info struct {
-		Algorithm pkix.AlgorithmIdentifier
-		Data      []byte
-	}
+	var info encryptedKey
 	if _, err := asn1.Unmarshal(sealed, &info); err != nil {
 		return nil, errDamaged
 	}
@@ -270,9 +262,6 @@ func openJCEKS(data, parameters []byte, password string) ([]byte, error) {
 	if _, err := asn1.Unmarshal(parameters, &p); err != nil || len(p.Salt) != 8 || p.Rounds < 1 || p.Rounds > maxRounds {
 		return nil, errDamaged
 	}
-	if len(data) == 0 || len(data)%des.BlockSize != 0 {
-		return nil, errDamaged
-	}
 	var derived []byte
 	h, secret := md5.New(), []byte(password)
 	for _, half := range [][]byte{p.Salt[:4:4], p.Salt[4:]} {
@@ -288,11 +277,5 @@ func openJCEKS(data, parameters []byte, password string) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	key := make([]byte, len(data))
-	cipher.NewCBCDecrypter(block, derived[24:]).CryptBlocks(key, data)
-	n := int(key[len(key)-1])
-	if n < 1 || n > des.BlockSize {
-		return nil, errKeyPassword
-	}
-	return key[:len(key)-n], nil
+	return decryptCBC(block, derived[24:], data)
 }

@@ -5,12 +5,14 @@ import (
 	"encoding/asn1"
 	"errors"
 	"fmt"
+	"strings"
 
 	"software.sslmate.com/src/go-pkcs12"
 )
 
 // readPKCS12 parses a PKCS #12 file into c. It tries three decoders of package pkcs12 in turn: for any number of RSA
-// and ECDSA keys, for a single key of any type, and for Java trust stores.
+// and ECDSA keys, for a single key of any type, and for Java trust stores. The last two fail for a certificate that
+// Go rejects, and do not return its bytes, so such a file goes to [readBags].
 func (c *contents) readPKCS12(data []byte, password string) error {
 	if !hasBoundedMAC(data, maxRounds) {
 		return errors.New("the PKCS12 store is damaged or not protected by a password; export it again with a password, or use PEM")
@@ -30,17 +32,27 @@ func (c *contents) readPKCS12(data []byte, password string) error {
 		}
 		return c.take(all)
 	}
-	if key, leaf, chain, err := pkcs12.DecodeChain(data, password); err == nil {
+	key, leaf, chain, chainErr := pkcs12.DecodeChain(data, password)
+	switch {
+	case chainErr == nil:
 		der, err := x509.MarshalPKCS8PrivateKey(key)
 		if err != nil {
 			return err
 		}
 		c.trusted = append([]*x509.Certificate{leaf}, chain...)
 		return c.match([]block{{der: der}})
-	}
-	if trusted, err := pkcs12.DecodeTrustStore(data, password); err == nil {
-		c.trusted = trusted
-		return nil
+	case strings.HasPrefix(chainErr.Error(), "x509: "): // the MAC is verified by then
+		all, err := readBags(data, password)
+		if err != nil {
+			return fmt.Errorf("%w: %w; export the store as PEM (%w)", errUnusable, chainErr, err)
+		}
+		return c.take(all)
+	case strings.HasSuffix(chainErr.Error(), "missing"): // a key or a certificate
+		if c.trusted, err = pkcs12.DecodeTrustStore(data, password); err == nil {
+			return nil
+		}
+	case !strings.HasSuffix(chainErr.Error(), "one key bag"): // with several keys, the error of ToPEM is the cause
+		err = chainErr
 	}
 	return fmt.Errorf("it is a PKCS12 store of an unusual kind; export its certificates as PEM (%w)", err)
 }
