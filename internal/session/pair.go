@@ -78,6 +78,11 @@ type ByteStream interface {
 	MarkChainedToTCP()
 	// IsChainedToTCP reports whether the backend is another gateway, which forwards the stream to a TCP server.
 	IsChainedToTCP() bool
+	// ForwardFIN passes on a FIN that another gateway has sent over the WebSocket from, as a half-close. It reports
+	// false if that is not possible.
+	ForwardFIN(from Channel) bool
+	// FINDeclined is called when the peer of the WebSocket by has not passed our FIN on.
+	FINDeclined(by Channel)
 }
 
 // DiscardBuffered discards the client messages that recv has buffered for a backend, and cancels its wait for one. It

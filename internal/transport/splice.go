@@ -80,11 +80,15 @@ func (e *SpliceEnd) restartLinger() {
 	}
 }
 
-// Timeout closes a half-closed splice that has been idle, unless it is idle only because of backpressure.
+// Timeout closes a half-closed splice that has been idle, unless it is idle only because of backpressure. The side
+// that has half-closed is reset, unless it is Framed: it would take a FIN for the end of the data.
 func (e *SpliceEnd) Timeout() {
 	if to := e.peer.Conn; to != nil && to.Congested() && e.peer.SawEOF {
 		e.restartLinger()
 		return
+	}
+	if to := e.peer; to.Conn != nil && to.SawEOF && !to.Framed {
+		to.Conn.CloseWithReset()
 	}
 	e.Close()
 }

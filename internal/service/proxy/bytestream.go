@@ -17,6 +17,9 @@ type byteStream struct {
 	p        *pair
 	traffic  trafficMeter
 	shutdown tlsShutdown
+	fin      finExchange
+	// silentChecks counts the consecutive checks of a half-closed stream that have found it silent.
+	silentChecks uint8
 	// isDatabase is set if the stream began as MySQL or PostgreSQL does; see [opensDatabaseProtocol].
 	isDatabase bool
 	// isBackendGateway says that the backend has named itself a gateway in its WebSocket handshake.
@@ -60,6 +63,9 @@ func (s *byteStream) count(from session.Channel, n int, data []byte) {
 	}
 	s.traffic.add(now, n, fromClient)
 	s.shutdown.add(now, data, fromClient)
+	if s.fin.isSent && fromClient {
+		s.watchWrite()
+	}
 }
 
 func (s *byteStream) isOpen() bool { return s.p.client != nil && !s.p.isCutOff() }
@@ -98,7 +104,10 @@ func (s *byteStream) passClientFailure(client session.Channel, frame closeFrame)
 func (s *byteStream) hasBackendFailed(backend session.Dialed, frame closeFrame) bool {
 	switch {
 	case isBytes(backend):
-		return streamOf(backend).Failure() != session.NoFailure
+		hasTimedOut := s.isInnerEnd() && s.p.hasClientClosed() && backend.Cause() == nil
+		return hasTimedOut || streamOf(backend).Failure() != session.NoFailure
+	case s.mayHaveLostUpload(backend):
+		return true
 	case websocket.HasClosedBetweenMessages(backend):
 		return s.isGateway(backend) || websocket.HasReportedFailure(backend)
 	case frame.isCut() && s.isGateway(backend):
@@ -120,7 +129,11 @@ func (s *byteStream) passBackendEnd(backend session.Dialed, frame closeFrame) {
 	case !s.hasBackendFailed(backend, frame):
 	case isBytes(client) && isBytes(backend):
 		session.PassFailure(streamOf(backend), streamOf(client))
-	case isBytes(backend) && streamOf(backend).Failure() == session.WriteRefused: // The Close frame stands for the backend's FIN.
+	case isBytes(backend) && streamOf(backend).Failure() == session.WriteRefused:
+		if s.fin.isSent { // Otherwise the Close frame stands for the backend's FIN.
+			websocket.ReportFailure(client)
+			client.Close(backendLostFrame.code, backendLostFrame.reason)
+		}
 	default:
 		websocket.ReportFailure(client)
 		client.Close(wsproto.CodeAbnormal, "")
@@ -142,7 +155,7 @@ func (s *byteStream) Cut(code wsproto.Code, reason string) bool {
 	}
 	// Discard the queued part of an upload, so that the backend does not complete a request that the client sees fail.
 	// If the client has already closed, it may never see the failure, so its bytes are delivered.
-	if s.hasBackend() && p.backend.HasBacklog() && !p.hasClientClosed() {
+	if s.hasBackend() && p.backend.HasBacklog() && !s.hasClientFinished() {
 		p.backend.Abort()
 	}
 	s.endBoth(frame)
@@ -150,7 +163,8 @@ func (s *byteStream) Cut(code wsproto.Code, reason string) bool {
 }
 
 // endBoth closes the client and backend connections after their queued data: with a FIN if the stream is at rest, and
-// otherwise with a reset.
+// otherwise with a reset. A peer that has half-closed is always reset, because it takes a FIN for the end of what it
+// awaits. A peer that has got the FIN from across the WebSocket never is.
 func (s *byteStream) endBoth(frame closeFrame) {
 	p := s.p
 	needsReset := s.checkState() != streamAtRest
@@ -163,7 +177,8 @@ func (s *byteStream) endBoth(frame closeFrame) {
 	// even if a reset is due.
 	for _, side := range sides {
 		if isBytes(side) {
-			streamOf(side).Cut(needsReset)
+			tcp := streamOf(side)
+			tcp.Cut((needsReset || tcp.HasEOF()) && !s.fin.isReceived)
 		}
 	}
 	for _, side := range sides {
@@ -191,6 +206,7 @@ type StreamSnapshot struct {
 	IsTransfer                     bool // A drain would wait for the stream.
 	IsDatabase                     bool
 	IsBackendGateway, IsBackendHop bool
+	HasSentFIN, HasReceivedFIN     bool // A FIN has crossed the WebSocket to or from another gateway.
 }
 
 func (s *byteStream) snapshot() *StreamSnapshot {
@@ -202,6 +218,7 @@ func (s *byteStream) snapshot() *StreamSnapshot {
 	return &StreamSnapshot{
 		IsActive: isTransfer || !s.traffic.isIdle(now), IsTransfer: isTransfer, IsDatabase: s.isDatabase,
 		IsBackendGateway: s.isBackendGateway, IsBackendHop: s.isBackendRelay,
+		HasSentFIN: s.fin.isSent, HasReceivedFIN: s.fin.isReceived,
 	}
 }
 
@@ -209,6 +226,9 @@ func (k *StreamSnapshot) restore(p *pair) {
 	s := newByteStream(p)
 	s.isBackendGateway, s.isBackendRelay = k.IsBackendGateway, k.IsBackendHop
 	s.isDatabase = k.IsDatabase
+	if s.fin.isSent, s.fin.isReceived = k.HasSentFIN, k.HasReceivedFIN; s.fin.isSent || s.fin.isReceived {
+		s.checkFINAfter(halfCloseInterval)
+	}
 	if k.IsActive {
 		s.traffic.add(p.w.Ticks(), 0, false)
 	}

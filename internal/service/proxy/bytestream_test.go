@@ -141,6 +141,9 @@ func TestHalfCloseAtOnceWaitsForTheInnerGateway(t *testing.T) {
 	near.Handler.EOF()
 	far.acceptHandshake()
 	far.send(wsproto.OpPong, streamPong)
+	r.l.Settle()
+	far.want("ping:" + finPing)
+	far.send(wsproto.OpPong, finPing) // The inner gateway declines.
 	far.want("close:" + normalClose)
 	r.lookFor(2*time.Minute, far.Conn)
 	wantEnd(t, "client", near, "open")
@@ -230,7 +233,7 @@ func TestInnerGatewayForwardsRepliesBehindAHalfClose(t *testing.T) {
 }
 
 func TestTrafficSurvivesAnUpgrade(t *testing.T) {
-	for _, before := range []StreamSnapshot{{}, {IsDatabase: true}, {IsActive: true, IsBackendGateway: true}, {IsActive: true, IsTransfer: true, IsBackendHop: true}} {
+	for _, before := range []StreamSnapshot{{}, {IsDatabase: true}, {HasSentFIN: true}, {HasReceivedFIN: true}, {IsActive: true, IsBackendGateway: true}, {IsActive: true, IsTransfer: true, IsBackendHop: true}} {
 		r := newRig(t, Options{})
 		kept := looptest.Carried(t, &PairSnapshot{Stream: &before}).(*PairSnapshot)
 		after := r.s.restorePair(r.w, kept).end.byteStream().snapshot()

@@ -13,9 +13,14 @@ import (
 // This file handles TCP half-closes: a FIN is forwarded to the other side, while data keeps flowing in the opposite
 // direction.
 
-// halfClosedIdleTimeout is how long a client may stay silent after its backend has sent a FIN. The backend may have
-// closed fully, which looks like a half-close, and the client still counts against the backend's connection limit.
-const halfClosedIdleTimeout = 30 * time.Second
+const (
+	// halfCloseInterval is the time between the checks of a half-closed stream. The peer that has sent the FIN may have
+	// closed for good, which shows only when a keepalive probe fails.
+	halfCloseInterval = 30 * time.Second
+	// halfClosedIdleTimeout is how long a half-closed stream may be silent. It is the last resort for peers that no
+	// probe reaches, such as those behind a Unix socket or a tunnel.
+	halfClosedIdleTimeout = time.Hour
+)
 
 func isBytes(ch session.Channel) bool { return ch != nil && ch.Kind() == session.KindBytes }
 
@@ -47,7 +52,7 @@ func (s *byteStream) forwardClientFIN() bool {
 // forwardBackendFIN passes a TCP backend's FIN on, and reports whether the client may go on sending.
 func (p *pair) forwardBackendFIN() bool {
 	if !p.passesFINs(p.backend) {
-		return p.holdBackendFIN() || p.end.closeForBackendFIN()
+		return p.end.stream.sendBackendFIN() || p.holdBackendFIN() || p.end.closeForBackendFIN()
 	}
 	client := streamOf(p.client)
 	if p.awaitsReset() { // The backend's slot is free; the pair stays only to see whether the client resets.
@@ -62,7 +67,7 @@ func (p *pair) forwardBackendFIN() bool {
 	}
 	p.countLoss(io.EOF, true)
 	p.sawData = false
-	streamOf(p.backend).SetTimeout(halfClosedIdleTimeout)
+	streamOf(p.backend).SetTimeout(halfCloseInterval)
 	return true
 }
 
@@ -70,7 +75,7 @@ func (p *pair) forwardBackendFIN() bool {
 // else would notice that its keepalive probes have failed while the backend is silent.
 func (p *pair) watchHalfClosedClient() {
 	if p.hasClientClosed() && p.isConnected() && !p.awaitsReset() {
-		streamOf(p.backend).SetTimeout(halfClosedIdleTimeout)
+		streamOf(p.backend).SetTimeout(halfCloseInterval)
 	}
 }
 
@@ -91,20 +96,21 @@ func (p *pair) holdBackendFIN() bool {
 // backend may only have half-closed, so client messages are forwarded until the client's own Close frame arrives.
 func (t *teardown) closeForBackendFIN() bool {
 	p := t.p
-	isPlain := p.hasControlFrames() && p.handover == nil && t.stream == nil
+	kind := p.client.Kind()
+	isPlain := (kind.HasControlFrames() || kind == session.KindEmulated) && p.handover == nil && t.stream == nil
 	if !isPlain || !p.isConnected() || p.hasClientClosed() {
 		return false
 	}
 	p.recordEnd(wsproto.CodeNormal, io.EOF)
 	p.countLoss(io.EOF, true)
 	p.lease.Idle()
-	t.down = direction{ending, p.s.endingFor(io.EOF, true, false)}
+	t.down = direction{ending, p.s.endingFor(io.EOF, true, p.isKaazing)}
 	p.client.CloseWrite(t.down.frame.code, t.down.frame.reason)
 	return true
 }
 
 // Timeout handles the timer of the backend connection while one side is half-closed. It retries a delayed FIN, checks
-// whether the client has reset its connection, and closes a client that stays idle after the backend's FIN.
+// whether the client has reset its connection, and ends a stream that is abandoned after the backend's FIN.
 func (p *pair) Timeout(backend *session.Stream) {
 	switch client := streamOf(p.client); {
 	case client == nil && backend.HasEOF():
@@ -117,16 +123,34 @@ func (p *pair) Timeout(backend *session.Stream) {
 		backend.Cut(true)
 	case !backend.HasEOF():
 		p.watchHalfClosedClient()
-	case p.sawData || p.clientPaused || client.Connection().Sending():
-		p.sawData = false
-		backend.SetTimeout(halfClosedIdleTimeout)
+	case p.isCutOff():
+	case backend.WasReset():
+		backend.Abort()
+	case p.end.stream.checkSilence():
+		p.end.stream.endBoth(normalFrame)
 	default:
-		p.closeClient(wsproto.CodeNormal, "")
+		backend.SetTimeout(halfCloseInterval)
 	}
+}
+
+// checkSilence is called each halfCloseInterval, and reports whether a half-closed stream has timed out. A silent stream
+// stops counting against the backend's connection limit long before that.
+func (s *byteStream) checkSilence() (hasTimedOut bool) {
+	p := s.p
+	if p.sawData || p.client.Connection().Sending() || p.backend.Connection().Sending() {
+		p.sawData, s.silentChecks = false, 0
+		return false
+	}
+	p.lease.Idle()
+	s.silentChecks++
+	return time.Duration(s.silentChecks)*halfCloseInterval >= halfClosedIdleTimeout
 }
 
 // isHalfClosed reports whether the backend connection ended after a half-close, which does not count as a lost backend.
 func isHalfClosed(p *pair, backend session.Dialed) bool {
+	if s := p.end.stream; s != nil && s.fin.isSent && isBytes(backend) {
+		return true
+	}
 	if errors.Is(backend.Cause(), io.EOF) {
 		return p.hasClientClosed()
 	}
@@ -134,9 +158,18 @@ func isHalfClosed(p *pair, backend session.Dialed) bool {
 	return wasPassedOn && isBytes(backend) && backend.Connection().HasEOF()
 }
 
-// isCutInMessage reports whether a WebSocket client disconnected in the middle of a message to a TCP backend. A FIN
-// would make the truncated message look complete.
-func isCutInMessage(client, backend session.Channel) bool {
-	ws := websocket.Of(client)
-	return isBytes(backend) && ws != nil && ws.IsReceiving()
+// isUploadCut reports whether a client with messages, which has ended with frame, may have had more for its TCP backend:
+// it has disconnected in the middle of a message, or one of our timeouts has ended it. A FIN would make the truncated
+// stream look complete.
+func (t *teardown) isUploadCut(client session.Channel, frame closeFrame) bool {
+	backend, ws := t.p.backend, websocket.Of(client)
+	switch {
+	case !isBytes(backend) || streamOf(client) != nil:
+		return false
+	case ws != nil && ws.IsReceiving():
+		return true
+	case t.down.state == ending:
+		return frame.code == wsproto.CodeAbnormal && (ws == nil || !ws.HasReceivedAll())
+	}
+	return t.up.state == open && session.HasTimedOut(client) && !session.WasSentNothing(backend)
 }

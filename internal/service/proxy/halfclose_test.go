@@ -29,22 +29,24 @@ func (l endedLoop) Dial(to session.DialInfo, open func(session.Transport) sessio
 	l.loop.Dial(to, func(t session.Transport) session.Handler { return open(endedConn{t}) })
 }
 
-// A client that ignores the end of its backend's direction keeps the backend's connection only while it sends.
-func TestSilentClientOfHalfClosedBackendIsClosed(t *testing.T) {
+// The backend would take a FIN for the end of the upload.
+func TestSilentClientOfHalfClosedBackendTimesOut(t *testing.T) {
 	r := newRig(t, Options{})
 	r.w.Loop = endedLoop{r.l}
-	near := new(looptest.Conn)
-	r.w.AcceptStream(&session.Request{Client: near}, &session.Route{Service: r.s}, session.Raw, new(clientlimit.Claim))
-	far := r.last(1)
+	near, far := r.acceptTCP(""), r.last(1)
 	far.Connect()
 	far.Handler.EOF()
 	near.Says("more")
-	if far.Handler.Timeout(); !near.SaidAll || near.Closed || far.Text() != "more" {
+	for range halfClosedIdleTimeout / halfCloseInterval {
+		r.l.Advance(halfCloseInterval)
+		far.Handler.Timeout()
+	}
+	if !near.SaidAll || near.Closed || far.Text() != "more" {
 		t.Fatalf("client half-closed %v, closed %v; the backend got %q", near.SaidAll, near.Closed, far.Text())
 	}
-	if far.Handler.Timeout(); !near.Closed {
-		t.Error("the silent client is not closed")
-	}
+	far.Handler.Timeout()
+	wantEnd(t, "client", near, "FIN")
+	wantEnd(t, "backend", far, "reset")
 }
 
 // A half-close during the dial becomes a Close frame if the backend that is reached in the end is a WebSocket.
@@ -58,6 +60,8 @@ func TestHalfCloseBeforeFallbackToWebSocket(t *testing.T) {
 	r.last(1).Refuse()
 	far := r.last(2)
 	shaken(t, far)
+	r.l.Settle()
+	far.Out.Reset()
 	if near.Closed {
 		t.Error("the client is closed before the backend's answer")
 	}

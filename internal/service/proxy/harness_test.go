@@ -28,6 +28,8 @@ type recorder struct {
 	closes  []wsproto.Code
 	reason  string
 	aborted bool
+	// isClosing is set by CloseWrite, after which Close sends nothing more.
+	isClosing bool
 }
 
 func (r *recorder) SendFrame(f *wsproto.Frame) {
@@ -40,11 +42,14 @@ func (r *recorder) SetHighWater(n int)         { r.high = n }
 func (r *recorder) Pause()                     { r.paused = true }
 func (r *recorder) Resume()                    { r.paused = false }
 func (r *recorder) Close(c wsproto.Code, reason string) {
-	r.closes = append(r.closes, c)
-	r.reason = reason
+	if !r.isClosing {
+		r.closes = append(r.closes, c)
+		r.reason = reason
+	}
 }
 func (r *recorder) CloseWrite(c wsproto.Code, reason string) bool {
 	r.Close(c, reason)
+	r.isClosing = true
 	return true
 }
 func (r *recorder) Abort()                     { r.aborted = true }

@@ -82,8 +82,8 @@ func (p *pair) Connected(session.Channel) {
 	if p.early != nil {
 		p.forwardEarly()
 	}
-	if p.client == nil || p.hasClientClosed() {
-		p.teardown().closeBackend()
+	if p.end != nil {
+		p.end.onConnected()
 	}
 	if p.client != nil && p.backend != nil && !p.backend.Congested() {
 		p.client.Resume()

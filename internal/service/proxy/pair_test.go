@@ -350,7 +350,7 @@ func TestEndWhilePaused(t *testing.T) {
 	if !c.paused {
 		t.Fatal("client not paused")
 	}
-	far.Handler.EOF()
+	far.Handler.Closed(net.ErrClosed)
 	c.closedWith(t, wsproto.CodeServiceRestart)
 }
 

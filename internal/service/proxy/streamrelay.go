@@ -15,8 +15,8 @@ import (
 //	client ──TCP──▶ outer gateway ──WebSocket──▶ inner gateway ──TCP──▶ backend
 //
 // The outer gateway announces its TCP client with streamField, and the inner one its TCP backend with
-// [websocket.ReportStream]. A Close frame then stands for a FIN, a lost connection for a reset, and 1001 for an
-// interrupted stream.
+// [websocket.ReportStream]. A lost connection then stands for a reset, and 1001 for an interrupted stream. For FINs, see
+// streamfin.go.
 
 const streamHeader = "Kz-Stream"
 
@@ -42,8 +42,12 @@ func (s *byteStream) onAccepted(r *http1.Response) {
 	s.isBackendGateway, s.isBackendRelay = headers.IsFromGateway(r.Headers()), false
 }
 
-// MarkChainedToTCP records that the backend is another gateway, which forwards the stream to a TCP server.
-func (s *byteStream) MarkChainedToTCP() { s.isBackendGateway, s.isBackendRelay = true, true }
+// MarkChainedToTCP records that the backend is another gateway, which forwards the stream to a TCP server. A
+// gateway in the middle of the chain passes the news on.
+func (s *byteStream) MarkChainedToTCP() {
+	s.isBackendGateway, s.isBackendRelay = true, true
+	websocket.ReportStream(s.p.client)
+}
 
 // IsChainedToTCP reports whether the backend is another gateway, which forwards the stream to a TCP server.
 func (s *byteStream) IsChainedToTCP() bool { return s.isBackendRelay }
@@ -67,6 +71,11 @@ func (s *byteStream) isOuterEnd() bool {
 // flowing after the client's FIN. s may be nil.
 func (s *byteStream) passesHalfClose() bool { return s.isInnerEnd() || s.isOuterEnd() }
 
+// readsAfterClose reports whether the client's close is a TCP half-close, after which it still reads. s may be nil.
+func (s *byteStream) readsAfterClose() bool {
+	return s.passesHalfClose() || s != nil && !s.awaitsReceipt()
+}
+
 // isGateway reports whether side, which is a WebSocket, leads to another gateway.
 func (s *byteStream) isGateway(side session.Channel) bool {
 	return side == s.p.client || s.isBackendGateway
@@ -87,7 +96,7 @@ func (s *byteStream) forwardBackendClose(frame closeFrame) bool {
 	switch p := s.p; {
 	case frame.isCut() && s.isGateway(p.backend):
 		s.endBoth(frame)
-	case reportsFailure(p.backend, frame):
+	case reportsFailure(p.backend, frame), s.mayHaveLostUpload(p.backend):
 		p.client.Close(wsproto.CodeAbnormal, "")
 	case s.isOuterEnd(): // The inner gateway's backend has closed, so further client bytes cannot be delivered.
 		return false

@@ -61,7 +61,7 @@ func (s *byteStream) awaitsReply(now uint32) bool {
 // backend has yet to acknowledge the close. A half-close that follows no data needs no acknowledgment.
 func (s *byteStream) isCloseUnanswered() bool {
 	p := s.p
-	if !s.hasBackend() || !p.hasClientClosed() || p.passesFINs(p.backend) {
+	if !s.hasBackend() || !s.hasClientFinished() || p.passesFINs(p.backend) {
 		return false
 	}
 	return !s.passesHalfClose() || !session.WasSentNothing(p.backend)

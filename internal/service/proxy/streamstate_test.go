@@ -1,6 +1,7 @@
 package proxy
 
 import (
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -149,8 +150,8 @@ func TestDrainWaitsForTheAnswerToACloseAcrossAWebSocket(t *testing.T) {
 			r.playStream(near, far.Conn, []any{tt.pause, clientCloses{}})
 			r.drainAfter(tt.silence)
 			wantEnd(t, "client", near, tt.want)
-			if far.Resets != (tt.want == "reset") {
-				t.Errorf("the inner gateway sees %q", endOf(far.Conn))
+			if got := far.take(); slices.Contains(got, "close:"+goingAwayClose) != (tt.want == "reset") {
+				t.Errorf("the inner gateway gets %q", got)
 			}
 		})
 		t.Run(name+"/inner", func(t *testing.T) {

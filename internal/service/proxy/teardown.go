@@ -101,7 +101,7 @@ func (p *pair) StillClosing(slow session.Channel) {
 func (p *pair) AnswerCloseFor(slow session.Channel) {
 	switch t := p.teardown(); {
 	case slow != p.client:
-		if t.stream.passesHalfClose() {
+		if t.stream.readsAfterClose() {
 			p.StillClosing(slow)
 		} else {
 			t.confirmClient()
@@ -111,7 +111,7 @@ func (p *pair) AnswerCloseFor(slow session.Channel) {
 		if backend := streamOf(slow); backend != nil && backend.IsLingering() {
 			p.lease.Idle()
 		}
-	case t.stream.isTransferring():
+	case t.stream.isTransferring(), isBytes(p.backend): // A TCP backend awaits no answer, and may still be reading.
 		p.StillClosing(slow)
 	case t.down.frame.code == wsproto.CodeGoingAway && p.sawData: // A draining gateway accepts what the client is still sending.
 		p.sawData = false
@@ -158,6 +158,9 @@ func (t *teardown) forwardClientClose(code wsproto.Code, reason []byte) bool {
 			t.stream.endBoth(frame)
 			return true
 		}
+		if t.stream.fin.isSent { // Both directions have ended.
+			return false
+		}
 	case p.isConnected() && !owesAnswer(p.backend, p.client):
 		if isBytes(p.client) { // The outer gateway of a tunnel may be waiting for a delivery receipt.
 			p.client.Confirm("")
@@ -192,6 +195,26 @@ func owesAnswer(backend, client session.Channel) bool {
 	return true
 }
 
+// onConnected passes on the close or FIN, if any, that the client has sent while its backend was being dialed.
+func (t *teardown) onConnected() {
+	switch p := t.p; {
+	case p.hasClientClosed() && isBytes(p.client) && websocket.Of(p.backend) != nil:
+		backend := p.backend
+		p.w.Loop.Post(func() { // An inner gateway makes itself known right behind its 101 response.
+			if p.backend == backend && p.hasClientClosed() {
+				t.closeBackend()
+			}
+		})
+	case p.client == nil || p.hasClientClosed():
+		t.closeBackend()
+	case t.stream != nil && t.stream.fin.isReceived:
+		t.stream.fin.isReceived = false
+		if !t.stream.ForwardFIN(p.client) {
+			websocket.DeclineFIN(p.client)
+		}
+	}
+}
+
 // closeBackend forwards the client's close to the connected backend.
 func (t *teardown) closeBackend() {
 	p, frame := t.p, t.up.frame
@@ -201,6 +224,7 @@ func (t *teardown) closeBackend() {
 	switch code := cmp.Or(frame.code, wsproto.CodeNormal); {
 	case p.client == nil:
 		p.backend.Close(code, frame.reason)
+	case t.stream.sendClientFIN():
 	case !p.passesFINs(p.backend):
 		p.backend.CloseWrite(code, frame.reason)
 	case !streamOf(p.backend).HalfClose():
@@ -240,7 +264,8 @@ func (t *teardown) forwardBackendClose(code wsproto.Code, reason []byte) bool {
 // closed afterwards.
 func (t *teardown) onClientClosed(client session.Channel, frame closeFrame) {
 	p := t.p
-	if t.stream.passClientFailure(client, frame) || isCutInMessage(client, p.backend) {
+	t.stream.stopChecks()
+	if t.stream.passClientFailure(client, frame) || t.isUploadCut(client, frame) {
 		frame = resetFrame
 	}
 	frame = t.markForced(client, frame)
@@ -271,7 +296,7 @@ func (t *teardown) onClientClosed(client session.Channel, frame closeFrame) {
 func (t *teardown) answerBackend(client session.Channel, answer closeFrame) {
 	switch backend := t.p.backend; {
 	case t.down.state != ending || backend == nil:
-	case !answer.confirms(t.down.frame.code, client):
+	case answer == resetFrame, !answer.confirms(t.down.frame.code, client):
 		t.down.state = failed
 		backend.Close(answer.code, answer.reason)
 	case client.IsIncomplete() && session.IsDrained(client) && t.down.frame.code != wsproto.CodeGoingAway:

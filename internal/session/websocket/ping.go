@@ -83,7 +83,7 @@ const signOfStream = ownPingPrefix + " stream"
 
 // ReportStream sends a Pong that tells a new client, another gateway, that the backend speaks raw TCP.
 func ReportStream(client session.Channel) {
-	if s := asConn(client); s != nil {
+	if s := asConn(client); isBetweenFrames(s) {
 		s.sendPong([]byte(signOfStream))
 	}
 }
@@ -114,6 +114,9 @@ func (s *Conn) pingPeer() *Conn {
 
 // onPing forwards or answers a Ping.
 func (s *Conn) onPing(f *wsproto.Frame) {
+	if string(f.Data) == signOfFIN && onFINFrame(s, f.Op) {
+		return
+	}
 	to := s.pingPeer()
 	if to == nil || to.out.inFrame {
 		s.pong(f)
@@ -188,6 +191,9 @@ func (s *Conn) onPong(payload []byte) (isAnswer bool) {
 		if stream := session.ByteStreamOf(s); stream != nil {
 			stream.MarkChainedToTCP()
 		}
+		return false
+	}
+	if string(payload) == signOfFIN && onFINFrame(s, wsproto.OpPong) {
 		return false
 	}
 	if hops := hopCount(payload); hops != nil {
