@@ -55,6 +55,13 @@ func (b *backlog) flush(ctx context.Context, conn *Conn) error {
 	return nil
 }
 
+// isEmpty waits for a flush in progress, and reports whether all messages have been written.
+func (b *backlog) isEmpty() bool {
+	b.turn <- struct{}{}
+	defer func() { <-b.turn }()
+	return b.count.Load() == 0
+}
+
 // opened reports a new connection to the handler. Messages that the handler sends, such as a login, go ahead of the
 // backlog.
 func (c *Client) opened(conn *Conn, moved bool) {
@@ -71,7 +78,8 @@ func (c *Client) opened(conn *Conn, moved bool) {
 func (s *resumable) takeUnsent() []Message {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.closing != nil || !s.isAway.Load() && !s.isEnding && !s.conn.over() {
+	s.hasSuccessor = false
+	if s.closing != nil || !s.isAway.Load() && !s.isRefused && !s.conn.over() {
 		return nil
 	}
 	unsent := slices.Clone(s.outbox[s.sent:])

@@ -159,6 +159,9 @@ func (c *Client) attempt(ctx context.Context, cancel context.CancelFunc, wait *r
 	c.adopt(nil, cancel)
 	c.backlog.reclaim(l.conn)
 	l.end()
+	if end, ok := err.(*CloseError); ok && c.isFinal(err) && !c.backlog.isEmpty() {
+		err = asUndelivered(end)
+	}
 	wait.opened(time.Since(l.began), l.served, err)
 	if ctx.Err() == nil {
 		c.d.noteEnd(l.conn, time.Since(l.began), l.served, err)
@@ -243,6 +246,7 @@ func (c *Client) Reconnect() {
 // with the given code and reason, an attempt or a wait at once. What the
 // peer says before its close frame is still delivered, and then Run returns. It is
 // safe for any goroutine, handlers included; calls after the first do nothing.
+// It returns [ErrUndelivered] if messages that a resumable session had accepted are left.
 func (c *Client) Close(code wsproto.Code, reason string) error {
 	if code != wsproto.CodeNoStatus && !code.Sendable() {
 		return fmt.Errorf("client: close code %v may not be sent", code)
@@ -266,6 +270,9 @@ func (c *Client) Close(code wsproto.Code, reason string) error {
 	}
 	if cancel != nil {
 		cancel()
+	}
+	if c.backlog.count.Load() > 0 {
+		return errUndeliveredAtClose
 	}
 	return err
 }

@@ -47,7 +47,7 @@ func TestOnlyItsOwnCodeConfirmsTheMessagesOfASession(t *testing.T) {
 		"an echo":                         {1, func(p *peer) { p.close(4000, "") }, 4000},
 		"another code":                    {1, func(p *peer) { p.close(1011, "") }, 1011},
 		"a lost connection":               {1, func(*peer) {}, 1006},
-		"a lost connection, nothing sent": {0, func(*peer) {}, 4000},
+		"a lost connection, nothing sent": {0, func(*peer) {}, 1006},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			_, c := newGateway(t, func(p *peer) {

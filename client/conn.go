@@ -166,6 +166,7 @@ func (c *Conn) awaitsResponse() bool {
 // 1005 for a close frame without code; reason is cut after 123 bytes. The first call decides.
 //
 // If messages were sent and the peer does not answer in time, they may be lost, and Read reports 1006.
+// Close returns [ErrUndelivered] if a resumable session has failed before the gateway acknowledged all messages.
 func (c *Conn) Close(code wsproto.Code, reason string) error {
 	if code != wsproto.CodeNoStatus && !code.Sendable() {
 		return errors.New("client: close code " + code.String() + " may not be sent")
@@ -195,6 +196,9 @@ func (c *Conn) Close(code wsproto.Code, reason string) error {
 	}
 	<-c.done
 	c.running.Wait()
+	if c.session != nil {
+		return c.session.closeResult()
+	}
 	return nil
 }
 

@@ -117,7 +117,7 @@ func (c *Conn) pingIfSilent(last *pingRecord) time.Duration {
 		return c.o.Ping
 	case c.held.Load():
 		// A resumable session must keep pinging, or the gateway would consider it absent.
-		if c.replaceTimeout.Load() == math.MaxInt64 {
+		if c.isLink() {
 			c.owesPing.Store(true)
 			signal(c.controlDue)
 		}
@@ -133,6 +133,9 @@ func (c *Conn) pingIfSilent(last *pingRecord) time.Duration {
 	sincePart := time.Since(c.born) - time.Duration(c.lastPart.Load())
 	return max(c.pongTimeout()-time.Since(last.sent), c.o.Ping+c.o.Pong-sincePart)
 }
+
+// isLink reports whether c carries a resumable session, which alone waits for a replacement without a time limit.
+func (c *Conn) isLink() bool { return c.replaceTimeout.Load() == math.MaxInt64 }
 
 // pongTimeout returns how long the peer may take to respond to a ping, allowing for the data that it has to read first.
 func (c *Conn) pongTimeout() time.Duration {

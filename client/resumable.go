@@ -45,7 +45,9 @@ type resumable struct {
 	acknowledged uint64      // the number of sent messages that were acknowledged and removed from outbox
 	sent         int         // how many messages of outbox were written to the current link
 	closing      *CloseError // set by Close, which queues the end-of-session message (E) last in outbox
-	isEnding     bool        // the service closed while the client was disconnected, and accepts no more messages
+	remoteEnd    *remoteEnd  // set by the gateway's end-of-session message
+	isRefused    bool        // the gateway accepts no more messages, and has delivered none of outbox
+	hasSuccessor bool        // a Client has yet to call takeUnsent for its next connection
 	blocked      bool        // a Write waits for room in the window
 	owesQuery    bool        // the gateway has yet to be told that a Write is blocked
 	received     counters
@@ -62,7 +64,7 @@ const messageCost = 16
 func (d *dialer) beginSession(ctx context.Context, link *Conn) (*Conn, error) {
 	ctx, cancel := context.WithTimeout(ctx, d.o.HandshakeTimeout)
 	defer cancel()
-	s := &resumable{wakeSender: make(chan struct{}, 1), hasRoom: make(chan struct{}, 1)}
+	s := &resumable{wakeSender: make(chan struct{}, 1), hasRoom: make(chan struct{}, 1), hasSuccessor: d.mover != ""}
 	greeting, err := link.Read(ctx)
 	var id string
 	var graceMillis int64
@@ -141,23 +143,7 @@ func (s *resumable) run(link *Conn) {
 			next.link.abandon()
 		}
 	}
-	s.conn.end(s.asCloseResponse(*end))
-}
-
-// asCloseResponse returns the close error to report for a session that ended with end. If the application has called
-// Close, the result is the response to that Close. A lost connection is then not an error if no message was ever sent,
-// because there was no delivery to confirm.
-func (s *resumable) asCloseResponse(end CloseError) *CloseError {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	switch own := s.closing; {
-	case own == nil:
-	case end.Code == wsproto.CodeAbnormal && s.conn.lastSend.Load() == 0, end.Code == wsproto.CodeNormal && own.Code == wsproto.CodeNoStatus:
-		return own
-	default:
-		end.Remote = false
-	}
-	return &end
+	s.conn.end(s.outcome(*end))
 }
 
 // serve exchanges messages on link. It returns how the session has ended, or nil if only the link has ended.
@@ -180,39 +166,12 @@ func (s *resumable) serve(ctx context.Context, link *Conn) *CloseError {
 				return sessionLost(err)
 			}
 		case 'E':
-			s.confirmEnd(ctx, link)
-			return parseEnd(fields)
+			s.noteRemoteEnd(parseEnd(fields))
 		case 'X':
 			return parseEnd(fields)
 		default:
 			s.deliver(m)
 		}
-	}
-}
-
-// endAfter returns the session's close error if the link's error err ends the session, and nil if the session can be
-// resumed.
-func (s *resumable) endAfter(err error) *CloseError {
-	// A protocol error ends the session, because resuming would replay the same invalid message.
-	if _, broke := errors.AsType[*wsproto.CloseError](err); broke {
-		return &CloseError{Code: closeCode(err), Err: errors.Unwrap(err)}
-	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.closing == nil || len(s.outbox) > 0 || errors.Is(err, errSilent) {
-		return nil
-	}
-	end, _ := errors.AsType[*CloseError](err) // our end-of-session message was acknowledged, so the Close frame is the response
-	return end
-}
-
-// confirmEnd acknowledges the gateway's end-of-session message (E), so that the gateway need not wait for a resume
-// request.
-func (s *resumable) confirmEnd(ctx context.Context, link *Conn) {
-	ctx, cancel := context.WithTimeout(ctx, link.o.CloseTimeout)
-	defer cancel()
-	if link.Write(ctx, s.control('A', "%d", s.received.messages+1)) == nil {
-		link.sendClose(wsproto.CodeNormal, "")
 	}
 }
 

@@ -179,6 +179,5 @@ func (s *resumable) rewind(count string) *CloseError {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.sent, s.reported, s.owesQuery = 0, s.received, s.blocked
-	s.isEnding = len(count) > 1 && count[0] == '0'
 	return nil
 }

@@ -55,6 +55,10 @@ func (s *resumable) add(m Message) (added bool, err error) {
 	if s.conn.over() { // takeUnsent may have emptied the outbox already, so m would be lost
 		return false, s.conn.err
 	}
+	if s.remoteEnd != nil { // the Write waits for the end, and reports it
+		s.blocked = true
+		return false, nil
+	}
 	if len(s.outbox) > 0 && s.outboxCost+len(m.Data)+messageCost > s.window {
 		s.owesQuery, s.blocked = s.owesQuery || !s.blocked, true
 		return false, nil
@@ -86,7 +90,8 @@ func (s *resumable) close(code wsproto.Code, reason string) {
 	signal(s.hasRoom)
 }
 
-// acknowledge drops the messages that the gateway has acknowledged. text is its count of received messages.
+// acknowledge drops the messages that the gateway has acknowledged. text is its count of received messages, with a
+// leading zero if it accepts no more.
 func (s *resumable) acknowledge(text string) error {
 	count, err := strconv.ParseUint(text, 10, 64)
 	s.mu.Lock()
@@ -100,7 +105,13 @@ func (s *resumable) acknowledge(text string) error {
 	}
 	clear(s.outbox[:n])
 	s.outbox, s.sent, s.acknowledged = s.outbox[n:], s.sent-n, count
+	if len(text) > 1 && text[0] == '0' {
+		s.isRefused, s.sent = true, 0
+	}
 	signal(s.hasRoom)
+	if s.remoteEnd != nil {
+		signal(s.wakeSender)
+	}
 	return nil
 }
 
@@ -117,6 +128,11 @@ func (s *resumable) send(ctx context.Context, link *Conn) {
 				return
 			}
 			continue
+		}
+		if s.isSettled() {
+			link.sendClose(wsproto.CodeNormal, "")
+			link.lost(errClosing)
+			return
 		}
 		select {
 		case <-s.wakeSender:
@@ -136,10 +152,14 @@ func (s *resumable) next(link *Conn, isAckDue bool) (m Message, ok bool) {
 	defer s.mu.Unlock()
 	taken := s.consumed()
 	switch untold := taken.cost - s.reported.cost; {
+	case s.isAnswerDue():
+		s.remoteEnd.isAnswered = true
+		return s.control('A', "%d", s.received.messages+1), true
+	case s.remoteEnd != nil && s.remoteEnd.isAnswered:
 	case untold >= uint64(s.window/4), isAckDue && (untold > 0 || link.in.isMidway.Load()):
 		s.reported = taken
 		return s.control('A', "%d", taken.messages), true
-	case s.sent < len(s.outbox) && !s.isAway.Load() && (!s.isEnding || s.closing != nil):
+	case s.hasMessageToSend() && !s.isAway.Load():
 		s.sent++
 		return s.outbox[s.sent-1], true
 	case s.owesQuery:

@@ -108,6 +108,9 @@ func retryable(err error) bool {
 	if errors.Is(err, errNotTaken) || errors.Is(err, ErrLoginRedirect) { // the login may be renewed meanwhile
 		return true
 	}
+	if ended, ok := errors.AsType[*CloseError](err); ok && errors.Is(ended.Err, ErrUndelivered) {
+		return retryable(ended.Err) // the backend's code decides
+	}
 	if _, ok := errors.AsType[*tls.CertificateVerificationError](err); ok {
 		return false
 	}

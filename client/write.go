@@ -47,6 +47,11 @@ func (c *Conn) write(ctx context.Context, op wsproto.Opcode, payload []byte) err
 	release := c.cut(ctx)
 	err := c.frame(op, payload)
 	release()
+	if err != nil && c.isLink() && ctx.Err() == nil {
+		// The socket may still hold messages that the gateway no longer has. The reader ends the connection after them.
+		c.said = true
+		return err
+	}
 	if err != nil {
 		c.lost(err)
 		<-c.done

@@ -38,6 +38,9 @@ const PLANNED = new Set([1001, 1012, 1013]);
 /** @param {number} code of a close event @returns {boolean} whether the connection or the backend was lost; Deno has 0 for 1006 */
 const isLoss = (code) => code === 0 || code === 1006 || (code >= 1011 && code <= 1014);
 
+/** @param {number} code of a close event @returns {boolean} whether an application may take it for a success */
+const isRegular = (code) => code === 1000 || code === 1005 || code >= 3000;
+
 /** How often in a row that is believed: a back end that is full also says something and goes. */
 const MAX_BRIEF = 5;
 const MAX_QUEUED = 1000; // messages kept without a session, unless maxQueued is set
@@ -289,6 +292,8 @@ export class ReconnectingWebSocket extends EventTarget {
     if (this.#state === 'closed') return;
     checkClose(code, reason);
     const ws = this.#state === 'open' ? this.#socket : null;
+    this.#flush(); // for a listener of the open event
+    const failure = this.#queue.length > 0 && !ws ? UNCONFIRMED : null;
     this.#place.skip();
     ws?.close(code, reason);
     if (this.#state === 'closed') return; // a mock tells of the end before it returns
@@ -299,14 +304,15 @@ export class ReconnectingWebSocket extends EventTarget {
       this.#farewell = null;
       this.#clock.clearTimeout(timer);
       if (ws) ws.onmessage = null;
-      this.#ended(end);
+      this.#ended(failure ?? end);
     };
     this.#farewell = farewell;
     if (!ws) return queueMicrotask(farewell);
     ws.onmessage = (e) => this.#late(e, this.#marks);
     const needsAnswer = (this.#isGateway || ws.hasBegun) && this.#lastSend > -Infinity;
     ws.onclose = (e) => {
-      if (!needsAnswer || e?.code === code) farewell();
+      if (e?.failure || (ws.hasBegun && e?.code === 1006)) farewell(UNCONFIRMED);
+      else if (!needsAnswer || e?.code === code) farewell();
       else if (isLoss(e?.code)) farewell(UNCONFIRMED);
       else farewell(ws.hasBegun ? e : undefined); // a session confirms only by our own code
     };
@@ -428,7 +434,7 @@ export class ReconnectingWebSocket extends EventTarget {
   #listen(ws, url) {
     const mine = (fn) => (e) => { if (this.#socket === ws) fn(e); };
     ws.onmessage = mine((e) => this.#received(url, e));
-    ws.onclose = mine((e) => this.#lost(e.code || 1006, e.reason ?? '')); // Deno has 0 for 1006
+    ws.onclose = mine((e) => this.#lost(e.code || 1006, e.reason ?? '', undefined, e.failure)); // Deno has 0 for 1006
     ws.onsession = mine((type) => (type === 'began' ? this.#state === 'open' || this.#opened(url) : this.#tell(type)));
     return mine;
   }
@@ -755,7 +761,8 @@ export class ReconnectingWebSocket extends EventTarget {
   }
 
   // lost takes the end of a connection, or of an attempt; final when asking again does not help.
-  #lost(code, reason, final = !RETRY.has(code) && !(code === 1008 && this.#renews())) {
+  // A session's failure replaces code and reason in the events, but not in the decision to connect again.
+  #lost(code, reason, final = !RETRY.has(code) && !(code === 1008 && this.#renews()), failure = null) {
     if (this.#return(code, reason)) return;
     if (this.#socket?.patience) this.#liveness.patience = this.#socket.patience;
     this.#reclaim();
@@ -781,7 +788,7 @@ export class ReconnectingWebSocket extends EventTarget {
       this.#retries = 0;
       this.#brief = lasted ? 0 : this.#brief + 1;
     }
-    if (!this.#again(loss)) return this.#finish(code, reason);
+    if (!this.#again(loss)) return this.#finish(failure?.code ?? code, failure?.reason ?? reason);
     this.#next?.close();
     if (mayBeDueToMove) this.#leave(); // or the backend would reject the next connection too
     this.#drop();
@@ -791,7 +798,7 @@ export class ReconnectingWebSocket extends EventTarget {
     const delay = this.#minWait + this.#clock.random() * bound;
     this.#retries++;
     this.#state = 'waiting';
-    this.#ended({ ...told, willReconnect: true, delay });
+    this.#ended({ ...told, ...failure, willReconnect: true, delay });
     if (this.#state !== 'waiting' || this.#timer !== null) return; // a listener has called close() or reconnect()
     this.#wait(delay, () => this.#start());
     this.#offline = new AbortController();
@@ -1029,7 +1036,10 @@ class Outbox {
   /** The bytes that no connection has been given. */
   get unsent() { return this.#total - this.#inFlight - MESSAGE_COST * this.unsentCount; }
 
-  /** The number of those messages. */
+  /** Whether it holds a message of the application. @param {boolean} isUnsent only such a one counts */
+  holds(isUnsent) { return this.#messages[isUnsent ? this.#sent : 0]?.isLast === false; }
+
+  /** The number of messages that no connection has been given. */
   get unsentCount() { return this.#messages.length - this.#sent; }
 
   /** @returns {any[]} those messages, which it forgets */
@@ -1090,6 +1100,9 @@ class Outbox {
  *
  * A silent connection is read until the gateway prompts on its replacement, and any sign of life cancels the return. From the
  * prompt on it must stay unused: the count in our reply says where the replacement continues.
+ *
+ * The gateway's E stands for a Close frame. As on a plain connection, our answer follows all that the application has sent.
+ * A code that can mean success is reported only when the gateway has confirmed that, by an acknowledgement or its Close frame.
  */
 class Session {
   /** @type {any} */ onopen = null;
@@ -1114,11 +1127,14 @@ class Session {
   #outbox = new Outbox();
   #earlyBytes = EARLY_BYTES;
   #blocked = false; // the gateway has been told that a message waits for the window
-  #isEnding = false; // the service has closed while we were away, and takes no more messages
+  #isRefused = false; // the gateway takes no more messages, and has delivered none of the outbox
   #received = 0; // messages
   #unacknowledged = 0; // the cost of the latest
   /** @type {{ code: number, reason: string } | null} */
   #closing = null; // after close()
+  /** @type {{ code: number, reason: string } | null} */
+  #remoteEnd = null; // after the gateway's E
+  #hasSuccessor; // the unsent messages can still go to the next connection
   #attempts = 0; // to return, in the whole session
   #failures = 0; // since the interruption
   #mute = 0; // of these, connections on which the server said nothing
@@ -1140,18 +1156,22 @@ class Session {
     this.#word = word;
     this.#o = o;
     this.#reconnect = reconnect;
+    this.#hasSuccessor = o.retry !== false && o.maxQueued !== 0;
     this.#liveness = new Liveness(o.patience);
     ws.onopen = (e) => this.onopen?.(e);
     ws.onerror = (e) => this.#isResumable || this.onerror?.(e);
     this.#listen(ws);
   }
 
+  /** Whether we have acknowledged the gateway's E, and wait for it to confirm our messages. */
+  get #isAnswered() { return this.#timers.has('confirmation'); }
+
   get #isResumable() { return this.#secret !== ''; }
 
   get readyState() {
     if (!this.#isResumable) return this.#ws.readyState;
     if (this.#state === 'closed') return 3;
-    return this.#closing ? 2 : 1;
+    return this.#closing || this.#remoteEnd ? 2 : 1;
   }
 
   get protocol() { return this.#first.protocol; }
@@ -1183,7 +1203,10 @@ class Session {
   }
 
   /** @returns {any[]} the messages that the gateway cannot have, unless a connection is there to carry them */
-  takeUnsent() { return this.#closing || (this.#state === 'connected' && !this.#isEnding) ? [] : this.#outbox.takeUnsent(); }
+  takeUnsent() {
+    this.#hasSuccessor = false;
+    return this.#closing || (this.#state === 'connected' && !this.#isRefused) ? [] : this.#outbox.takeUnsent();
+  }
 
   /** @param {any} data */
   send(data) {
@@ -1201,6 +1224,7 @@ class Session {
     if (!this.#isResumable) this.#ws.close(...[code, reason].filter((arg) => arg !== undefined)); // which may throw
     this.#closing = { code: code ?? 1005, reason: reason ?? '' };
     if (!this.#isResumable) return this.#stop('early');
+    if (this.#isAnswered) return;
     this.#outbox.add(`${MARK}E${this.#secret} ${this.#closing.code} ${this.#closing.reason}`, true);
     this.#flush();
   }
@@ -1230,9 +1254,12 @@ class Session {
     this.#liveness.noteMessage(this.#ws, (letter === 'A' && Number(words[0])) || 0);
     this.#probeAfter = 4;
     this.#cancelReturn();
-    if (letter === 'A') return this.#acknowledged(Number(number));
-    if (letter === 'E') this.#acknowledge('A', ++this.#received);
-    if (letter === 'E' || letter === 'X') return this.#finish(Number(number), words.join(' '));
+    if (letter === 'A') return this.#acknowledged(number);
+    if (letter === 'X') return this.#finish(Number(number), words.join(' '));
+    if (letter === 'E') {
+      this.#remoteEnd = { code: Number(number), reason: words.join(' ') };
+      return this.#advance();
+    }
     if (event.data !== `${MARK}M${this.#word}`) this.#count(event.data);
     this.onmessage?.(event);
   }
@@ -1276,15 +1303,30 @@ class Session {
     if (this.#ws?.readyState === 1) this.#ws.send(`${MARK}${letter}${this.#secret} ${count}`);
   }
 
-  /** @param {number} count */
+  /** @param {string} count */
   #acknowledged(count) {
-    if (!this.#outbox.acknowledge(count)) return this.#finish(1006, 'session lost');
+    if (!this.#outbox.acknowledge(Number(count))) return this.#finish(1006, 'session lost');
+    if (isFinalCount(count)) this.#isRefused = this.#outbox.rewind(Number(count));
     if (this.#outbox.isEmpty) this.#blocked = false;
-    this.#flush();
+    this.#advance();
+  }
+
+  /** Sends what the window allows, and then answers the gateway's E if that has come. */
+  #advance() {
+    if (!this.#remoteEnd) return this.#flush();
+    const { code } = this.#remoteEnd;
+    // Unsent messages stay behind if the backend has failed, or if it is going away and the next connection can take them.
+    const takesRest = !this.#isRefused && (isRegular(code) || (code === 1001 && (!this.#hasSuccessor || this.#closing)));
+    if (takesRest) this.#flush();
+    if (takesRest && this.#outbox.unsentCount > 0) return;
+    if (!this.#isAnswered) this.#acknowledge('A', ++this.#received);
+    if (!takesRest || !isRegular(code) || !this.#outbox.holds(false)) return this.#finish();
+    this.#stop('watch'); // the gateway takes no more questions
+    this.#after('confirmation', CONFIRMING, () => this.#finish());
   }
 
   #flush() {
-    if (this.#state !== 'connected' || this.#ws.readyState !== 1 || (this.#isEnding && !this.#closing)) return;
+    if (this.#state !== 'connected' || this.#ws.readyState !== 1 || this.#isRefused) return;
     const before = this.#outbox.unsent;
     const isAllSent = this.#outbox.flush(this.#ws, this.#window);
     const sent = before - this.#outbox.unsent;
@@ -1315,6 +1357,11 @@ class Session {
 
   /** Takes the end of the connection. @param {{ code: number, reason: string }} [end] its close event */
   #lost(end) {
+    if (this.#remoteEnd) { // after a return, the gateway would take no more messages
+      const isRepeated = end?.code === (this.#remoteEnd.code === 1005 ? 1000 : this.#remoteEnd.code);
+      if (this.#isAnswered && isRepeated) this.#outbox.trim(0);
+      return this.#finish();
+    }
     if (end && this.#closing && this.#outbox.isEmpty) return this.#finish(end.code, end.reason); // the answer to our E
     this.#drop();
     this.#interrupt();
@@ -1388,7 +1435,7 @@ class Session {
     if (letter === 'X') return this.#refused(Number(number), words.join(' '));
     if (letter !== 'C' || this.#ws || !this.#outbox.rewind(Number(number))) return this.#refused();
     [this.#ws, this.#next] = [this.#next, null];
-    this.#isEnding = /^0\d/.test(number);
+    this.#isRefused = isFinalCount(number);
     this.#unacknowledged = 0;
     this.#blocked = false;
     this.#liveness.noteMessage(this.#ws);
@@ -1416,14 +1463,17 @@ class Session {
     next.send(`${MARK}C${this.#secret} ${this.#attempts} ${this.#received}`);
   }
 
-  /** @param {number} code @param {string} reason */
+  /** @param {number} [code] @param {string} [reason] unless the gateway's E has given them */
   #finish(code, reason) {
+    const end = this.#remoteEnd ?? { code, reason };
+    // Acknowledgements lag, so without an E only a message that was never sent is known to be missing.
+    const hasFailed = isRegular(end.code) && this.#outbox.holds(!this.#remoteEnd);
     this.#drop(true);
     this.#dropNext(true);
     this.#stop(...this.#timers.keys());
     this.#listeners.abort();
     this.#state = 'closed';
-    this.onclose?.({ code, reason });
+    this.onclose?.({ ...end, failure: hasFailed ? { code: 1006, reason: `messages not delivered: closed with ${end.code}` } : null });
   }
 
   /** Lets go of the connection: nothing that arrives on it later counts. @param {boolean} inOrder */
@@ -1459,6 +1509,9 @@ class Session {
     }
   }
 }
+
+/** @param {string} count from the gateway @returns {boolean} whether its leading zero says that no further message will count */
+const isFinalCount = (count) => /^0\d/.test(count);
 
 /** @param {any} ws a WebSocket, or none @param {boolean} inOrder with a closing handshake even if it can be spared */
 function abandon(ws, inOrder) {

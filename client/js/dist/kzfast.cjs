@@ -27,6 +27,7 @@ const MARK = String.fromCharCode(...new Uint16Array([61695]));
 const RETRY = /* @__PURE__ */ new Set([1001, 1005, 1006, 1011, 1012, 1013, 1014]);
 const PLANNED = /* @__PURE__ */ new Set([1001, 1012, 1013]);
 const isLoss = (code) => code === 0 || code === 1006 || code >= 1011 && code <= 1014;
+const isRegular = (code) => code === 1e3 || code === 1005 || code >= 3e3;
 const MAX_BRIEF = 5;
 const MAX_QUEUED = 1e3;
 const DEFAULTS = {
@@ -301,6 +302,8 @@ class ReconnectingWebSocket extends EventTarget {
     if (this.#state === "closed") return;
     checkClose(code, reason);
     const ws = this.#state === "open" ? this.#socket : null;
+    this.#flush();
+    const failure = this.#queue.length > 0 && !ws ? UNCONFIRMED : null;
     this.#place.skip();
     ws?.close(code, reason);
     if (this.#state === "closed") return;
@@ -311,14 +314,15 @@ class ReconnectingWebSocket extends EventTarget {
       this.#farewell = null;
       this.#clock.clearTimeout(timer);
       if (ws) ws.onmessage = null;
-      this.#ended(end);
+      this.#ended(failure ?? end);
     };
     this.#farewell = farewell;
     if (!ws) return queueMicrotask(farewell);
     ws.onmessage = (e) => this.#late(e, this.#marks);
     const needsAnswer = (this.#isGateway || ws.hasBegun) && this.#lastSend > -Infinity;
     ws.onclose = (e) => {
-      if (!needsAnswer || e?.code === code) farewell();
+      if (e?.failure || ws.hasBegun && e?.code === 1006) farewell(UNCONFIRMED);
+      else if (!needsAnswer || e?.code === code) farewell();
       else if (isLoss(e?.code)) farewell(UNCONFIRMED);
       else farewell(ws.hasBegun ? e : void 0);
     };
@@ -435,7 +439,7 @@ class ReconnectingWebSocket extends EventTarget {
       if (this.#socket === ws) fn(e);
     };
     ws.onmessage = mine((e) => this.#received(url, e));
-    ws.onclose = mine((e) => this.#lost(e.code || 1006, e.reason ?? ""));
+    ws.onclose = mine((e) => this.#lost(e.code || 1006, e.reason ?? "", void 0, e.failure));
     ws.onsession = mine((type) => type === "began" ? this.#state === "open" || this.#opened(url) : this.#tell(type));
     return mine;
   }
@@ -739,7 +743,8 @@ class ReconnectingWebSocket extends EventTarget {
     return true;
   }
   // lost takes the end of a connection, or of an attempt; final when asking again does not help.
-  #lost(code, reason, final = !RETRY.has(code) && !(code === 1008 && this.#renews())) {
+  // A session's failure replaces code and reason in the events, but not in the decision to connect again.
+  #lost(code, reason, final = !RETRY.has(code) && !(code === 1008 && this.#renews()), failure = null) {
     if (this.#return(code, reason)) return;
     if (this.#socket?.patience) this.#liveness.patience = this.#socket.patience;
     this.#reclaim();
@@ -762,7 +767,7 @@ class ReconnectingWebSocket extends EventTarget {
       this.#retries = 0;
       this.#brief = lasted ? 0 : this.#brief + 1;
     }
-    if (!this.#again(loss)) return this.#finish(code, reason);
+    if (!this.#again(loss)) return this.#finish(failure?.code ?? code, failure?.reason ?? reason);
     this.#next?.close();
     if (mayBeDueToMove) this.#leave();
     this.#drop();
@@ -772,7 +777,7 @@ class ReconnectingWebSocket extends EventTarget {
     const delay = this.#minWait + this.#clock.random() * bound;
     this.#retries++;
     this.#state = "waiting";
-    this.#ended({ ...told, willReconnect: true, delay });
+    this.#ended({ ...told, ...failure, willReconnect: true, delay });
     if (this.#state !== "waiting" || this.#timer !== null) return;
     this.#wait(delay, () => this.#start());
     this.#offline = new AbortController();
@@ -986,7 +991,11 @@ class Outbox {
   get unsent() {
     return this.#total - this.#inFlight - MESSAGE_COST * this.unsentCount;
   }
-  /** The number of those messages. */
+  /** Whether it holds a message of the application. @param {boolean} isUnsent only such a one counts */
+  holds(isUnsent) {
+    return this.#messages[isUnsent ? this.#sent : 0]?.isLast === false;
+  }
+  /** The number of messages that no connection has been given. */
   get unsentCount() {
     return this.#messages.length - this.#sent;
   }
@@ -1070,8 +1079,8 @@ class Session {
   #earlyBytes = EARLY_BYTES;
   #blocked = false;
   // the gateway has been told that a message waits for the window
-  #isEnding = false;
-  // the service has closed while we were away, and takes no more messages
+  #isRefused = false;
+  // the gateway takes no more messages, and has delivered none of the outbox
   #received = 0;
   // messages
   #unacknowledged = 0;
@@ -1079,6 +1088,11 @@ class Session {
   /** @type {{ code: number, reason: string } | null} */
   #closing = null;
   // after close()
+  /** @type {{ code: number, reason: string } | null} */
+  #remoteEnd = null;
+  // after the gateway's E
+  #hasSuccessor;
+  // the unsent messages can still go to the next connection
   #attempts = 0;
   // to return, in the whole session
   #failures = 0;
@@ -1103,10 +1117,15 @@ class Session {
     this.#word = word2;
     this.#o = o;
     this.#reconnect = reconnect;
+    this.#hasSuccessor = o.retry !== false && o.maxQueued !== 0;
     this.#liveness = new Liveness(o.patience);
     ws.onopen = (e) => this.onopen?.(e);
     ws.onerror = (e) => this.#isResumable || this.onerror?.(e);
     this.#listen(ws);
+  }
+  /** Whether we have acknowledged the gateway's E, and wait for it to confirm our messages. */
+  get #isAnswered() {
+    return this.#timers.has("confirmation");
   }
   get #isResumable() {
     return this.#secret !== "";
@@ -1114,7 +1133,7 @@ class Session {
   get readyState() {
     if (!this.#isResumable) return this.#ws.readyState;
     if (this.#state === "closed") return 3;
-    return this.#closing ? 2 : 1;
+    return this.#closing || this.#remoteEnd ? 2 : 1;
   }
   get protocol() {
     return this.#first.protocol;
@@ -1150,7 +1169,8 @@ class Session {
   }
   /** @returns {any[]} the messages that the gateway cannot have, unless a connection is there to carry them */
   takeUnsent() {
-    return this.#closing || this.#state === "connected" && !this.#isEnding ? [] : this.#outbox.takeUnsent();
+    this.#hasSuccessor = false;
+    return this.#closing || this.#state === "connected" && !this.#isRefused ? [] : this.#outbox.takeUnsent();
   }
   /** @param {any} data */
   send(data) {
@@ -1167,6 +1187,7 @@ class Session {
     if (!this.#isResumable) this.#ws.close(...[code, reason].filter((arg) => arg !== void 0));
     this.#closing = { code: code ?? 1005, reason: reason ?? "" };
     if (!this.#isResumable) return this.#stop("early");
+    if (this.#isAnswered) return;
     this.#outbox.add(`${MARK}E${this.#secret} ${this.#closing.code} ${this.#closing.reason}`, true);
     this.#flush();
   }
@@ -1193,9 +1214,12 @@ class Session {
     this.#liveness.noteMessage(this.#ws, letter === "A" && Number(words[0]) || 0);
     this.#probeAfter = 4;
     this.#cancelReturn();
-    if (letter === "A") return this.#acknowledged(Number(number));
-    if (letter === "E") this.#acknowledge("A", ++this.#received);
-    if (letter === "E" || letter === "X") return this.#finish(Number(number), words.join(" "));
+    if (letter === "A") return this.#acknowledged(number);
+    if (letter === "X") return this.#finish(Number(number), words.join(" "));
+    if (letter === "E") {
+      this.#remoteEnd = { code: Number(number), reason: words.join(" ") };
+      return this.#advance();
+    }
     if (event.data !== `${MARK}M${this.#word}`) this.#count(event.data);
     this.onmessage?.(event);
   }
@@ -1235,14 +1259,27 @@ class Session {
     this.#unacknowledged = 0;
     if (this.#ws?.readyState === 1) this.#ws.send(`${MARK}${letter}${this.#secret} ${count}`);
   }
-  /** @param {number} count */
+  /** @param {string} count */
   #acknowledged(count) {
-    if (!this.#outbox.acknowledge(count)) return this.#finish(1006, "session lost");
+    if (!this.#outbox.acknowledge(Number(count))) return this.#finish(1006, "session lost");
+    if (isFinalCount(count)) this.#isRefused = this.#outbox.rewind(Number(count));
     if (this.#outbox.isEmpty) this.#blocked = false;
-    this.#flush();
+    this.#advance();
+  }
+  /** Sends what the window allows, and then answers the gateway's E if that has come. */
+  #advance() {
+    if (!this.#remoteEnd) return this.#flush();
+    const { code } = this.#remoteEnd;
+    const takesRest = !this.#isRefused && (isRegular(code) || code === 1001 && (!this.#hasSuccessor || this.#closing));
+    if (takesRest) this.#flush();
+    if (takesRest && this.#outbox.unsentCount > 0) return;
+    if (!this.#isAnswered) this.#acknowledge("A", ++this.#received);
+    if (!takesRest || !isRegular(code) || !this.#outbox.holds(false)) return this.#finish();
+    this.#stop("watch");
+    this.#after("confirmation", CONFIRMING, () => this.#finish());
   }
   #flush() {
-    if (this.#state !== "connected" || this.#ws.readyState !== 1 || this.#isEnding && !this.#closing) return;
+    if (this.#state !== "connected" || this.#ws.readyState !== 1 || this.#isRefused) return;
     const before = this.#outbox.unsent;
     const isAllSent = this.#outbox.flush(this.#ws, this.#window);
     const sent = before - this.#outbox.unsent;
@@ -1272,6 +1309,11 @@ class Session {
   }
   /** Takes the end of the connection. @param {{ code: number, reason: string }} [end] its close event */
   #lost(end) {
+    if (this.#remoteEnd) {
+      const isRepeated = end?.code === (this.#remoteEnd.code === 1005 ? 1e3 : this.#remoteEnd.code);
+      if (this.#isAnswered && isRepeated) this.#outbox.trim(0);
+      return this.#finish();
+    }
     if (end && this.#closing && this.#outbox.isEmpty) return this.#finish(end.code, end.reason);
     this.#drop();
     this.#interrupt();
@@ -1339,7 +1381,7 @@ class Session {
     if (letter === "X") return this.#refused(Number(number), words.join(" "));
     if (letter !== "C" || this.#ws || !this.#outbox.rewind(Number(number))) return this.#refused();
     [this.#ws, this.#next] = [this.#next, null];
-    this.#isEnding = /^0\d/.test(number);
+    this.#isRefused = isFinalCount(number);
     this.#unacknowledged = 0;
     this.#blocked = false;
     this.#liveness.noteMessage(this.#ws);
@@ -1365,14 +1407,16 @@ class Session {
     this.#limitAttempt();
     next.send(`${MARK}C${this.#secret} ${this.#attempts} ${this.#received}`);
   }
-  /** @param {number} code @param {string} reason */
+  /** @param {number} [code] @param {string} [reason] unless the gateway's E has given them */
   #finish(code, reason) {
+    const end = this.#remoteEnd ?? { code, reason };
+    const hasFailed = isRegular(end.code) && this.#outbox.holds(!this.#remoteEnd);
     this.#drop(true);
     this.#dropNext(true);
     this.#stop(...this.#timers.keys());
     this.#listeners.abort();
     this.#state = "closed";
-    this.onclose?.({ code, reason });
+    this.onclose?.({ ...end, failure: hasFailed ? { code: 1006, reason: `messages not delivered: closed with ${end.code}` } : null });
   }
   /** Lets go of the connection: nothing that arrives on it later counts. @param {boolean} inOrder */
   #drop(inOrder = false) {
@@ -1404,6 +1448,7 @@ class Session {
     }
   }
 }
+const isFinalCount = (count) => /^0\d/.test(count);
 function abandon(ws, inOrder) {
   if (!ws || ws.readyState > 1) return;
   if (!inOrder && ws.terminate) ws.terminate();

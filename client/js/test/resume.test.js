@@ -245,3 +245,96 @@ test('without retries, a dropped message ends the session', () => {
   clock.advance(0);
   assert.deepEqual(closes.map((e) => [e.code, e.reason]), [[1006, 'send queue full']]);
 });
+
+const summary = (closes) => closes.map((e) => [e.code, e.wasClean, e.willReconnect]);
+
+test('messages that wait for the window precede the answer to the end', () => {
+  const { client, closes, first } = start({}, 100);
+  for (const letter of 'abc') client.send(letter.repeat(60));
+  first.onmessage({ data: control('E', 1000, 'done') });
+  for (const count of [1, 2]) {
+    assert.deepEqual([closes, first.sent.at(-1)], [[], control('Q', 0)]);
+    first.onmessage({ data: control('A', count) });
+  }
+  assert.deepEqual([messagesOf(first).map((data) => data[0]), first.sent.at(-1)], [['a', 'b', 'c'], control('A', 1)]);
+  assert.deepEqual(closes, []);
+  cut(first, 1000);
+  assert.deepEqual([summary(closes), closes[0].reason], [[[1000, true, false]], 'done']);
+});
+
+for (const [code, options, here, there] of [[1001, {}, 'a', 'b'], [1012, {}, 'a', 'b'], [1001, { maxQueued: 0 }, 'ab', '']]) {
+  test(`after ${code} with ${JSON.stringify(options)}, the session gets "${here}" and the next one "${there}"`, () => {
+    const { client, clock, closes, first, open } = start(options, 100);
+    const letters = (ws) => messagesOf(ws).map((data) => data[0]).join('');
+    for (const letter of 'ab') client.send(letter.repeat(60));
+    for (const data of [control('E', code, ''), control('A', 1)]) first.onmessage({ data });
+    clock.advance(1000);
+    assert.deepEqual([summary(closes), letters(first), letters(open())], [[[code, true, true]], here, there]);
+  });
+}
+
+const answerThen = (then) => (s) => {
+  s.first.onmessage({ data: control('E', 1000, '') });
+  then(s);
+};
+
+const closeWhileAway = (code) => ({ first, answer }) => {
+  cut(first);
+  return answer(`\uf0ffR${WORD}`, control('C', '00'), control('E', code, ''));
+};
+
+for (const [name, end, code, willReconnect] of [
+  ['the backend closes while the client is away', closeWhileAway(1000), 1006, false],
+  ['it has a code of its own', closeWhileAway(4000), 1006, false],
+  ['it has no code', closeWhileAway(1005), 1006, true],
+  ['its code is no success', closeWhileAway(1001), 1001, true],
+  ['the client has closed too', (s) => { s.client.close(); return closeWhileAway(1000)(s); }, 1006, false],
+  ['the gateway stops waiting', answerThen(({ first }) => first.onmessage({ data: control('A', '00') })), 1006, false],
+  ['an acknowledgement follows the answer', answerThen(({ first }) => first.onmessage({ data: control('A', 1) })), 1000, false],
+  ['the Close frame of a proxy follows the answer', answerThen(({ first }) => cut(first, 1001)), 1006, false],
+  ['nothing follows the answer', answerThen(({ clock }) => clock.advance(40000)), 1006, false],
+  ['the connection is lost behind the end', answerThen(({ first }) => cut(first)), 1006, false],
+  ['a kick overtakes a message', ({ client, first }) => { client.send('b'.repeat(60)); first.onmessage({ data: control('X', 1000, '') }); }, 1006, false],
+  ['a kick follows the message', ({ first }) => first.onmessage({ data: control('X', 1000, '') }), 1000, false],
+]) {
+  test(`with an unacknowledged message, the code is ${code} when ${name}`, async () => {
+    const s = start({}, 100);
+    s.client.send('a'.repeat(60));
+    await end(s);
+    assert.deepEqual(summary(s.closes), [[code, code !== 1006, willReconnect]]);
+  });
+}
+
+test('retry decides by the code of the backend, and the next session gets what was refused', () => {
+  const { client, clock, closes, first, open } = start({ retry: ({ code }) => code === 4001 });
+  for (const data of 'ab') client.send(data);
+  for (const data of [control('E', 4001, ''), control('A', '01')]) first.onmessage({ data });
+  clock.advance(1000);
+  assert.deepEqual([summary(closes), messagesOf(open())], [[[1006, false, true]], ['b']]);
+});
+
+test('a connection that is lost ahead of the last replies is no clean close', () => {
+  const { client, closes, first } = start();
+  client.close(4000);
+  first.onmessage({ data: control('A', 1) });
+  cut(first);
+  assert.deepEqual(summary(closes), [[1006, false, false]]);
+});
+
+test('close reports the messages that wait for the next session', async () => {
+  const s = start();
+  s.client.send('a');
+  await closeWhileAway(1001)(s);
+  s.client.close();
+  await turn();
+  assert.deepEqual(summary(s.closes).at(-1), [1006, false, false]);
+});
+
+test('close in the open listener of the next session sends them', async () => {
+  const s = start();
+  s.client.send('a');
+  await closeWhileAway(1001)(s);
+  s.client.onopen = () => s.client.close();
+  s.clock.advance(1000);
+  assert.deepEqual(messagesOf(s.open()), ['a']);
+});

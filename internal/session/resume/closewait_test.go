@@ -93,3 +93,96 @@ func TestClosingSessionWaitsForAClientThatStillReads(t *testing.T) {
 		}
 	}
 }
+
+// An answeredPair is a session whose backend waits for the client until the gateway answers in the client's place.
+type answeredPair struct {
+	closingPair
+	isAnswered bool
+}
+
+func (p *answeredPair) IsAwaited(session.Channel) bool { return !p.isAnswered }
+func (p *answeredPair) AnswerCloseFor(session.Channel) { p.isAnswered = true }
+
+type pairedService struct {
+	*service
+	pair session.Pair
+}
+
+func (s pairedService) Pair() session.Pair { return s.pair }
+
+func TestClientLearnsWhichMessagesTheGatewayHasRefused(t *testing.T) {
+	const timeout = 5 * time.Second
+	for name, tt := range map[string]struct {
+		pair session.Pair
+		wait time.Duration
+	}{
+		"the close timeout":               {nil, timeout + time.Second},
+		"an answer in the client's place": {new(answeredPair), 3 * time.Second},
+	} {
+		t.Run(name, func(t *testing.T) {
+			o := newOwner(t)
+			o.w.CloseTimeout = timeout
+			p := o.begin()
+			p.socket.recv = pairedService{o.service, tt.pair}
+			p.send("in time")
+			p.socket.CloseWrite(wsproto.CodeNormal, "")
+			p.want("~A$ 1", "~E$ 1000 ")
+			for range tt.wait / time.Second {
+				o.loop.Advance(time.Second)
+			}
+			p.want("~A$ 01")
+			p.send("too late", "~Q$ 0")
+			p.want("~A$ 01")
+			p = p.back()
+			p.send("~C$ 1 0")
+			if p.want("~C$ 01", "~E$ 1000 "); !slices.Equal(o.service.got, []string{"in time"}) {
+				t.Errorf("the service got %q", o.service.got)
+			}
+		})
+	}
+}
+
+// A direct connection would lose the message too, and end cleanly.
+func TestMessageToABackendThatHasLeftIsNotRefused(t *testing.T) {
+	p := newOwner(t).begin()
+	p.socket.CloseWrite(wsproto.CodeNormal, "")
+	p.socket.Close(wsproto.CodeNormal, "")
+	p.send("crosses the close", "~Q$ 0")
+	p.want("~E$ 1000 ", "~A$ 1")
+}
+
+func TestEveryDroppedMessageIsAcknowledgedOrRefused(t *testing.T) {
+	t.Run("a backlog", func(t *testing.T) {
+		p := newOwner(t).begin()
+		p.socket.Pause()
+		p.send("held")
+		p.socket.Close(wsproto.CodeNormal, "")
+		p.want("~A$ 00", "~E$ 1000 ")
+	})
+	t.Run("a message under way", func(t *testing.T) {
+		p := newOwner(t).begin()
+		p.Handler.Data(wsproto.AppendMaskedHeader(nil, wsproto.OpBinary, false, false, 0, [4]byte{}))
+		p.socket.Close(wsproto.CodeNormal, "")
+		p.Handler.Data(wsproto.AppendMaskedHeader(nil, wsproto.OpContinuation, true, false, 0, [4]byte{}))
+		p.send("next", "~Q$ 0")
+		p.want("~A$ 1", "~E$ 1000 ", "~A$ 2")
+	})
+}
+
+func TestCongestedServiceGetsTheMessagesAheadOfTheAnswer(t *testing.T) {
+	o := newOwner(t)
+	o.w.CloseTimeout = 5 * time.Second
+	p := o.begin()
+	p.socket.Pause()
+	p.socket.CloseWrite(wsproto.CodeNormal, "")
+	p.send("held", "~Q$ 0")
+	for range 2 * (testGrace + noticeTime) / time.Second {
+		o.loop.Advance(time.Second)
+	}
+	p.socket.Resume()
+	o.loop.Settle()
+	p.want("~E$ 1000 ", "~A$ 0", "~A$ 1")
+	if p.send("~A$ 1"); !slices.Equal(o.service.got, []string{"held"}) || o.service.closed != wsproto.CodeNormal {
+		t.Errorf("the service got %q and %d", o.service.got, o.service.closed)
+	}
+}

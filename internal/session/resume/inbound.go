@@ -1,6 +1,7 @@
 package resume
 
 import (
+	"strconv"
 	"time"
 
 	"github.com/kzfast/kzfast/internal/session"
@@ -157,8 +158,10 @@ func (s *Socket) take(f *wsproto.Frame) {
 	}
 	cost := costOf(f)
 	if cost > len(f.Data) {
-		s.taken++
 		s.In.Messages++
+		if !s.is(refusing) {
+			s.taken++
+		}
 	}
 	s.In.Bytes += uint64(len(f.Data))
 	if c, ok := s.controlIn(f); ok {
@@ -194,8 +197,18 @@ func (s *Socket) acknowledge() {
 		s.flags |= ackDue
 	default:
 		s.flags &^= ackDue
-		s.sendControl(appendNumber(appendSecretTag(s.table.scratch[:0], letterAck, &s.secret), s.taken))
+		s.sendControl(s.countMessage(letterAck))
 	}
+}
+
+// countMessage returns a control message with the number of delivered messages, in the table's scratch buffer. A leading
+// zero says that the number is final.
+func (s *Socket) countMessage(letter byte) []byte {
+	text := append(appendSecretTag(s.table.scratch[:0], letter, &s.secret), ' ')
+	if s.is(refusing) {
+		text = append(text, '0')
+	}
+	return strconv.AppendUint(text, s.taken, 10)
 }
 
 // acknowledgeLater schedules an acknowledgement for s, on a timer that all sockets of the loop share.

@@ -26,7 +26,7 @@ const (
 func (l *socketLink) ReportProgress(next int64) {
 	s := (*Socket)(l)
 	s.owed = 0
-	s.sendControl(websocket.AppendNextMessageSize(appendNumber(appendSecretTag(s.table.scratch[:0], letterAck, &s.secret), s.taken), next))
+	s.sendControl(websocket.AppendNextMessageSize(s.countMessage(letterAck), next))
 }
 
 // SilenceLimits implements [websocket.LinkReceiver]. The limit includes the grace period: a silent client keeps its
@@ -61,8 +61,11 @@ func (s *Socket) busyLimit(limit time.Duration) time.Duration {
 
 // isReading implements [Session]. A client counts as reading while the gateway's send queue has a backlog, which the
 // send timeout bounds. Recent input from the client also counts, up to maxExtensions times, because network buffers
-// hide its progress through a long message.
+// hide its progress through a long message. So does the wait for its last messages, which the close timeout bounds.
 func (s *Socket) isReading() bool {
+	if s.isAwaitingLastMessages() {
+		return true
+	}
 	hasRecentInput := s.link != nil && s.link.Silence() < noticeTime && s.wait.extensions < maxExtensions
 	return session.IsBehind(s.Connection()) || hasRecentInput && s.State == session.StateClosing && s.acked+1 < s.out.Count()
 }

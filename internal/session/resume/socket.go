@@ -51,6 +51,7 @@ const (
 	endDue                                // the gateway's end message waits for the end of the current message
 	takesLast                             // the service still gets the client's messages after the end message was sent
 	revoked                               // the client has lost its access; only the rest of the current frame is sent
+	refusing                              // the gateway has stopped waiting for the client's messages, and does not count them
 )
 
 func (s *Socket) is(f socketFlags) bool { return s.flags&f != 0 }

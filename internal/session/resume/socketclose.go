@@ -16,6 +16,7 @@ func (s *Socket) CloseWrite(code wsproto.Code, reason string) bool {
 	case s.State != session.StateOpen || s.code != 0:
 		return false
 	case s.link == nil, s.out.InMessage():
+		s.flags |= refusing
 		s.Close(code, reason)
 	default:
 		s.flags |= takesLast
@@ -67,18 +68,40 @@ func (s *Socket) Close(code wsproto.Code, reason string) {
 	}
 }
 
-// stopTaking stops delivering the client's messages, and tells the service that the session has ended.
+// stopTaking stops delivering the client's messages, and tells the service that the session has ended. Messages that
+// cross the end of the service are acknowledged and discarded, as its host would do, but a backlog is refused.
 func (s *Socket) stopTaking(code wsproto.Code) {
-	if s.in != nil {
+	if in := s.in; in != nil {
 		s.MarkIncomplete()
+		if in.head < in.whole {
+			s.flags |= refusing
+		} else if in.whole < len(in.records.B) && !s.is(refusing) {
+			s.taken++ // the rest of the message is about to be discarded, and only a first frame counts
+		}
+	}
+	if s.in != nil || s.is(refusing) {
+		s.acknowledge()
 	}
 	s.flags &^= takesLast
 	s.dropInbox()
 	s.releaseService(code, nil)
 }
 
-// sendEnd queues the gateway's end message (E).
+// refuse is stopTaking for a service that would have read on. It tells the client which messages were delivered, so that
+// the client can report the others, or keep them for its next session.
+func (s *Socket) refuse(code wsproto.Code) {
+	if s.flags |= refusing; s.is(takesLast) {
+		s.stopTaking(code)
+	} else {
+		s.acknowledge()
+	}
+}
+
+// sendEnd queues the gateway's end message (E). An acknowledgement goes first, so that the client need not wait for one.
 func (s *Socket) sendEnd(code wsproto.Code, reason string) {
+	if s.owed > 0 {
+		s.acknowledge()
+	}
 	s.Ends(session.ByServer)
 	s.State, s.code = session.StateClosing, code
 	s.flags &^= endDue
@@ -98,15 +121,18 @@ func (s *Socket) limitLastMessages() {
 	clock.Start(w, s.closingPeer())
 	var check func()
 	check = func() {
-		switch {
-		case s.wait != wait || !s.is(takesLast) || s.isEndAcknowledged():
-		case !clock.Check(w, s.closingPeer()):
+		if s.wait != wait || !s.isAwaitingLastMessages() {
+			return
+		}
+		wasAwaited := s.closingPeer().IsAwaited()
+		switch hasExpired := clock.Check(w, s.closingPeer()); {
+		case !hasExpired && s.closingPeer().IsAwaited() == wasAwaited:
 			w.Loop.After(clock.Interval(), check)
 		case s.acked+1 < s.out.Count() && s.closingPeer().IsAwaited():
 			// Report an abnormal close, because a clean one would imply that the client has received all messages.
-			s.stopTaking(wsproto.CodeAbnormal)
-		default:
-			s.stopTaking(s.code)
+			s.refuse(wsproto.CodeAbnormal)
+		default: // the time is up, or Check has answered the backend in the client's place
+			s.refuse(s.code)
 		}
 	}
 	w.Loop.After(clock.Interval(), check)
@@ -123,6 +149,9 @@ func (s *Socket) closingPeer() *session.ClosingPeer {
 	}
 	return p
 }
+
+// isAwaitingLastMessages reports whether the service waits for the messages that precede the client's answer.
+func (s *Socket) isAwaitingLastMessages() bool { return s.is(takesLast) && !s.isEndAcknowledged() }
 
 func (s *Socket) isEndAcknowledged() bool {
 	return s.State == session.StateClosing && s.acked == s.out.Count()

@@ -3,7 +3,6 @@ package resume
 import (
 	"errors"
 	"math"
-	"strconv"
 	"time"
 
 	"github.com/kzfast/kzfast/internal/session"
@@ -230,8 +229,8 @@ func (s *Socket) attach(c *candidate, count uint64) {
 	if s.in != nil { // the client resends the messages that have not been delivered
 		s.cutInbox(s.in.waiting)
 	}
-	if s.is(takesLast) { // the client keeps its undelivered messages for its next session
-		s.stopTaking(s.code)
+	if s.State == session.StateClosing { // the client keeps its undelivered messages for its next session
+		s.refuse(s.code)
 	}
 	s.link, s.unsent, s.owed = c.link, int32(len(missed)), 0
 	s.flags &^= opening
@@ -240,16 +239,6 @@ func (s *Socket) attach(c *candidate, count uint64) {
 	s.Worker().SetMoveToken(s, c.mover)
 	noteResume(s, s.link.RemoteAddr())
 	s.awaitClient()
-	s.sendContinue()
+	s.sendControl(s.countMessage(letterContinue))
 	s.onAck(count)
-}
-
-// sendContinue accepts a resume request, and tells the client how many of its messages were delivered. A leading zero
-// in that count says that the service has closed, so that the client keeps its messages for the next session.
-func (s *Socket) sendContinue() {
-	text := append(appendSecretTag(s.table.scratch[:0], letterContinue, &s.secret), ' ')
-	if s.State == session.StateClosing {
-		text = append(text, '0')
-	}
-	s.sendControl(strconv.AppendUint(text, s.taken, 10))
 }
