@@ -64,10 +64,7 @@ func TestACMEClusterAddsANameByReload(t *testing.T) {
 	t.Parallel()
 	c := harness.NewACMECluster(t, 0, acmeHosts...)
 	unwritable := c.Members[2]
-	// A file in place of the folder for locks also stops root.
-	if err := errors.Join(os.MkdirAll(c.Storage(unwritable), 0o700), os.WriteFile(c.Storage(unwritable)+"/locks", nil, 0o600)); err != nil {
-		t.Fatal(err)
-	}
+	forbidWrites(t, c.Storage(unwritable))
 	c.Serve(acmeHosts[0])
 	first := c.AwaitSame(acmeHosts[0], c.Members...)
 	unwritable.WaitFor("serves it from memory", 0, harness.Patience)
@@ -115,4 +112,35 @@ func TestMissingCertificateIsReported(t *testing.T) {
 	m.WantReady("", http.StatusOK) // or a load balancer would keep the challenge away
 	m.WantSum(1, 1, "gateway_tls_certificate_missing", host)
 	m.WantAlarm(t, "certificate_missing", host, "connection refused")
+}
+
+// The member that cannot write has its certificate only in memory, and nobody is left to ask for it.
+//
+//ci:slow
+func TestUnsavedCertificateOutlastsAnUpgrade(t *testing.T) {
+	harness.ByExec(t, func(t *testing.T) {
+		host := acmeHosts[0]
+		c := harness.NewACMECluster(t, 0, host)
+		m := c.Members[2]
+		forbidWrites(t, c.Storage(m))
+		c.Serve(host)
+		want := c.AwaitSame(host, c.Members...)
+		m.WaitFor("serves it from memory", 0, harness.Patience)
+		c.Members[0].Kill()
+		c.Members[1].Kill()
+		for i := range 2 {
+			m.Reload()
+			if got := c.Serial(m, host); got != want {
+				t.Fatalf("upgrade %d: certificate %q, want %s", i+1, got, want)
+			}
+		}
+	})
+}
+
+// forbidWrites puts a file in place of the folder for locks, which also stops root.
+func forbidWrites(t *testing.T, storage string) {
+	t.Helper()
+	if err := errors.Join(os.MkdirAll(storage, 0o700), os.WriteFile(storage+"/locks", nil, 0o600)); err != nil {
+		t.Fatal(err)
+	}
 }

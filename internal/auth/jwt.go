@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"crypto/sha256"
+	"crypto/x509"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -31,6 +32,10 @@ type JWT struct {
 	Roles  string
 	Client *http.Client // fetches the keys; its timeout applies
 	Logger *slog.Logger // nil discards log lines
+	// Last, unless nil, holds the last successful fetch from Keys, and is shared with other modules that have this URL.
+	// Roots then returns the CAs that Client trusts now, or nil for the system's.
+	Last  *atomic.Pointer[FetchedKeys]
+	Roots func() *x509.CertPool
 
 	flight  singleflight.Group
 	fetched atomic.Pointer[keyState] // written only inside a call of flight, so by one goroutine at a time
@@ -132,7 +137,7 @@ func (j *JWT) keys(ctx context.Context) (*keySet, error) {
 	}
 	_, err, _ := j.flight.Do("", func() (any, error) {
 		number := j.missing.beginFetch()
-		set, err := j.fetch(ctx, j.Keys)
+		set, fetched, err := j.fetch(ctx)
 		if err == nil {
 			set.fetch = number
 		}
@@ -144,6 +149,11 @@ func (j *JWT) keys(ctx context.Context) (*keySet, error) {
 		if err == nil {
 			j.missing.addWithdrawn(s.set, set)
 			s.set, s.fetchedAt = set, s.attemptedAt
+			if j.Last != nil {
+				j.Last.Store(fetched)
+			}
+		} else {
+			j.fallBack(&s)
 		}
 		j.fetched.Store(&s)
 		return nil, err
@@ -151,26 +161,27 @@ func (j *JWT) keys(ctx context.Context) (*keySet, error) {
 	return j.state().set, err
 }
 
-// fetch reads the key set at a URL. If the URL has an OpenID configuration, it reads the key set that the configuration
+// fetch reads the key set at j.Keys. If the URL has an OpenID configuration, it reads the key set that the configuration
 // names.
-func (j *JWT) fetch(ctx context.Context, from string) (*keySet, error) {
-	text, err := j.get(ctx, from)
-	if err != nil {
-		return nil, err
+func (j *JWT) fetch(ctx context.Context) (*keySet, *FetchedKeys, error) {
+	f := &FetchedKeys{At: time.Now()}
+	if err := j.get(ctx, j.Keys, f); err != nil {
+		return nil, nil, err
 	}
 	var discovery struct {
 		Keys json.RawMessage `json:"keys"`
 		At   string          `json:"jwks_uri"`
 	}
-	if json.Unmarshal(text, &discovery) == nil && discovery.Keys == nil && discovery.At != "" {
-		if strings.HasPrefix(from, "https:") && !strings.HasPrefix(discovery.At, "https:") {
-			return nil, fmt.Errorf("%s points to keys at %s, where they could be tampered with in transit", from, discovery.At)
+	if json.Unmarshal(f.Text, &discovery) == nil && discovery.Keys == nil && discovery.At != "" {
+		if strings.HasPrefix(j.Keys, "https:") && !strings.HasPrefix(discovery.At, "https:") {
+			return nil, nil, fmt.Errorf("%s points to keys at %s, where they could be tampered with in transit", j.Keys, discovery.At)
 		}
-		if text, err = j.get(ctx, discovery.At); err != nil {
-			return nil, err
+		if err := j.get(ctx, discovery.At, f); err != nil {
+			return nil, nil, err
 		}
 	}
-	return readKeys(text)
+	set, err := readKeys(f.Text)
+	return set, f, err
 }
 
 // KeepsTLS is the CheckRedirect of a client that fetches keys. It follows up to five redirects, but none from https to
@@ -182,20 +193,23 @@ func KeepsTLS(r *http.Request, via []*http.Request) error {
 	return nil
 }
 
-func (j *JWT) get(ctx context.Context, from string) ([]byte, error) {
+// get replaces f.Text with the document at a URL.
+func (j *JWT) get(ctx context.Context, from string, f *FetchedKeys) error {
 	r, err := http.NewRequestWithContext(ctx, http.MethodGet, from, nil)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	res, err := j.Client.Do(r)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	defer res.Body.Close()
 	if res.StatusCode != http.StatusOK {
-		return nil, fmt.Errorf("%s returned %s", from, res.Status)
+		return fmt.Errorf("%s returned %s", from, res.Status)
 	}
-	return io.ReadAll(io.LimitReader(res.Body, maxKeySetBytes))
+	f.addChains(res)
+	f.Text, err = io.ReadAll(io.LimitReader(res.Body, maxKeySetBytes))
+	return err
 }
 
 // maxWarnings bounds the distinct warnings that clients' tokens can cause for one issuer.

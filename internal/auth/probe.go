@@ -33,7 +33,7 @@ func CheckProbeStatus(status int) error {
 
 // Probe fetches the issuer's keys, and discards them.
 func (j *JWT) Probe(ctx context.Context) error {
-	_, err := j.fetch(ctx, j.Keys)
+	_, _, err := j.fetch(ctx)
 	return err
 }
 

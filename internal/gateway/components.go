@@ -26,6 +26,7 @@ type startStage uint8
 
 const (
 	beforeBuild   startStage = iota // Only the process-wide state, [shared], exists so far.
+	beforeKeys                      // The ACME manager exists, but the key store is not open yet. A gateway without ACME skips this stage.
 	beforeClients                   // The generation is built, but has neither joined its cluster nor served a client.
 	afterJoin                       // The member has joined its cluster, but has handled no event. A standalone gateway skips this stage.
 	afterClients                    // The clients of the old process have been restored.
@@ -74,6 +75,14 @@ func components() []component {
 		stage:    beforeClients,
 		Snapshot: func(g *Gateway, s *upgrade.Snapshot) { s.Monitoring.Counts.Failures = g.logins.Snapshot() },
 		Restore:  func(g *Gateway, s *upgrade.Snapshot) { g.logins.Restore(s.Monitoring.Counts.Failures) },
+	}, {
+		stage:    beforeClients,
+		Snapshot: func(g *Gateway, s *upgrade.Snapshot) { s.Monitoring.Logins = g.logins.SnapshotFetched() },
+		Restore:  func(g *Gateway, s *upgrade.Snapshot) { g.logins.RestoreFetched(s.Monitoring.Logins) },
+	}, {
+		stage:    beforeKeys,
+		Snapshot: func(g *Gateway, s *upgrade.Snapshot) { s.ACME = g.acme.Snapshot() },
+		Restore:  func(g *Gateway, s *upgrade.Snapshot) { g.acme.Restore(s.ACME) },
 	}, {
 		stage: beforeClients,
 		Snapshot: func(g *Gateway, s *upgrade.Snapshot) {

@@ -373,6 +373,7 @@ func (g builder) buildACME(previous *Gateway) error {
 	if previous != nil && previous.acme != nil {
 		g.acme.Inherit(previous.acme)
 	}
+	g.restore(beforeKeys)
 	g.stores.ACME = g.acme
 	g.listeners.Obtained, g.listeners.ACME, g.members.ACME, g.services.acme = o, g.acme, g.acme, g.acme
 	return nil

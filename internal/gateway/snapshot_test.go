@@ -58,6 +58,9 @@ var notRestored = map[string]string{
 	"admin.Kept.Invitations":  "need the admin socket, see TestReloadUnderOperators in e2e",
 	"admin.Kept.Series":       "are added to those of the new process, see package metrics",
 
+	"gateway.state.ACME":        "needs a CA, see TestUnsavedCertificateOutlastsAnUpgrade in e2e",
+	"gateway.background.Logins": "needs an issuer and a lost member, see TestIssuersKeysOutlastAReload in e2e, and package login",
+
 	"gateway.keptLoop.RelayLinks": "need another member, see TestRelayedConnectionsSurviveReloads in e2e",
 
 	"gateway.state.Loops":            "is compared decoded",

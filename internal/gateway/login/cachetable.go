@@ -1,6 +1,9 @@
 package login
 
-import "sync"
+import (
+	"maps"
+	"sync"
+)
 
 // A [Cache] is a cache of logins that is replicated across the cluster. When a member is lost, its clients reconnect to
 // the others all at once. For a short time they are admitted from the cache, which spares the login servers that load.
@@ -64,4 +67,11 @@ func (t *table) remove(k CacheKey) {
 		t.bytes -= sizeOf(fields)
 		delete(t.logins, k)
 	}
+}
+
+// clone returns a copy of the encoded logins.
+func (t *table) clone() map[CacheKey]string {
+	t.mu.RLock()
+	defer t.mu.RUnlock()
+	return maps.Clone(t.logins)
 }

@@ -43,15 +43,19 @@ type Logins struct {
 	Redials   int             // kz:backend.redials
 	MaxAge    time.Duration   // kz:backend.max.age
 
-	realms map[*conf.Realm]*realm     // that protect a service
-	denied map[roleKey]*atomic.Uint64 // users who lacked a role
+	realms map[*conf.Realm]*realm                       // that protect a service
+	denied map[roleKey]*atomic.Uint64                   // users who lacked a role
+	keys   map[string]*atomic.Pointer[auth.FetchedKeys] // of the issuers of tokens, by URL
 
 	servers []Server
 }
 
 // New makes the logins of one gateway, which end with t.
 func New(log *slog.Logger, t *tasks.Group, s *trust.Stores, chain func(front.Client) []*x509.Certificate) *Logins {
-	return &Logins{log: log, tasks: t, Lifetime: t.Ctx, stores: s, chain: chain, realms: make(map[*conf.Realm]*realm), denied: make(map[roleKey]*atomic.Uint64)}
+	return &Logins{
+		log: log, tasks: t, Lifetime: t.Ctx, stores: s, chain: chain,
+		realms: make(map[*conf.Realm]*realm), denied: make(map[roleKey]*atomic.Uint64), keys: make(map[string]*atomic.Pointer[auth.FetchedKeys]),
+	}
 }
 
 // A realm decides for all services that name it. One whose modules ask a server has a
@@ -158,8 +162,10 @@ func (l *Logins) newLogin(m *conf.LoginModule) (auth.Login, error) {
 	context.AfterFunc(l.tasks.Ctx, transport.CloseIdleConnections)
 	if m.Type == "jwt" {
 		client.CheckRedirect = auth.KeepsTLS
+		l.keys[o["keys"]] = registry.Lookup[atomic.Pointer[auth.FetchedKeys]](l.Scope, o["keys"])
 		return &auth.JWT{
 			Keys: o["keys"], Issuer: o["issuer"], Audience: o["audience"], User: o["user"], Roles: o["roles"], Client: client, Logger: l.log,
+			Last: l.keys[o["keys"]], Roots: l.stores.Roots,
 		}, nil
 	}
 	return &auth.Remote{URL: o["url"], Client: client, Logger: l.log}, nil

@@ -17,6 +17,7 @@ import (
 	"github.com/kzfast/kzfast/internal/gateway/listeners/accept"
 	"github.com/kzfast/kzfast/internal/gateway/listeners/datagrams"
 	"github.com/kzfast/kzfast/internal/gateway/listeners/refusals"
+	"github.com/kzfast/kzfast/internal/gateway/login"
 	"github.com/kzfast/kzfast/internal/gateway/members"
 	"github.com/kzfast/kzfast/internal/httpproto/origin"
 	"github.com/kzfast/kzfast/internal/session"
@@ -60,6 +61,7 @@ type state struct {
 	Began      time.Time // Began is when the gateway was first started.
 	Reloads    int       // Reloads counts the reloads and upgrades since then.
 	Secret     []byte    // Secret is the key material for TLS session tickets.
+	ACME       []byte    // ACME has the certificates that are not on disk, which package acme encodes.
 	Log        []byte    // Log is the logger's state, which package logs encodes.
 	Steering   keptSteering
 	Doors      []inherit.Kept // Doors has the admin and probe listeners, and any access log pipe.
@@ -97,12 +99,13 @@ type keptSpool struct {
 // A keptBatch is a group of rows that is written to the spool file at once.
 type keptBatch struct{ Streams, Conversations *columns.Table }
 
-// A background holds the admin API's state and the counters. It is encoded separately, so that it can be decoded in
-// parallel with the loops.
+// A background holds the admin API's state, the counters, and what logins have fetched. It is encoded separately, so that
+// it can be decoded in parallel with the loops.
 type background struct {
 	Operators *admin.Kept
 	Counts    keptCounts
 	Closed    []api.ClosedSession
+	Logins    login.Fetched
 }
 
 // keptCounts holds the counters that the Command Center shows, and the state of rate limits. Counters that only
