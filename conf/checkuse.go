@@ -86,6 +86,9 @@ func (l *loader) checkRealms() {
 			if m.File != "" {
 				m.Users = l.loadUsers(m.File, l.userFiles[m], severity)
 			}
+			if m.KeyFile != nil {
+				l.checkKeyFile(m.KeyFile, severity)
+			}
 			if err := (&auth.LDAP{Filter: m.Options["userFilter"]}).Check(); m.Type == "ldap" && err != nil {
 				l.add(m.Pos, "KZ-11", severity, "realm %q: <userFilter> is not valid: %v; write one such as (uid={USERNAME})", shown(r.Name), err)
 			}

@@ -21,6 +21,7 @@ type LoginModule struct {
 	Pos     Pos
 
 	Certificate auth.Certificate // type kz:certificate only
+	KeyFile     *KeyFile         // type jwt only; nil if it fetches its keys
 }
 
 // byCertificate is the login module for the certificates that clients show. It goes with each
@@ -61,13 +62,7 @@ var moduleOptionBlocks = map[string]*block{
 		row("java.naming.security.principal", Name, "", "Bind DN for searches").unset("anonymous"),
 		row("java.naming.security.credentials", Name, "", "Password of that DN"),
 	).inAnyOrder().withOthers("it is a setting of the Java module"),
-	"jwt": blockOf("options of module jwt",
-		row("keys", Name, "", "URL of the issuer's JWKS or OpenID configuration. Fetched again when a token uses an unknown key").times(1, 1),
-		row("issuer", Name, "", "Required `iss` claim. A leading `https://` and a trailing slash are ignored").times(1, 1),
-		row("audience", Name, "", "Required `aud` claim").times(1, 1),
-		row("user", Name, "sub", "Claim with the user name, which does not count as a role"),
-		row("roles", Name, "roles", "Claim with the roles, as an array or separated by spaces. Dots select nested claims: `realm_access.roles`"),
-	).inAnyOrder(),
+	"jwt": jwtOptions,
 	byCertificate: blockOf("options of module kz:certificate",
 		oneOf("user", "common-name", "Certificate field with the user name. It must occur exactly once", certificateNames...),
 		oneOf("roles", "", "Certificate field with the roles", certificateNames...).unset("no roles"),
@@ -101,7 +96,7 @@ func (l *loader) resolveModule(n *node) *LoginModule {
 		s := moduleOptions(n, m)
 		m.Certificate = auth.Certificate{User: valueOf[auth.Name](s, "user"), Roles: valueOf[auth.Name](s, "roles"), Issuer: s.text("issuer")}
 	case "jwt":
-		l.resolveServer(n, m, "keys", "https", "http")
+		l.resolveJWT(n, m)
 	case "kz:http":
 		l.resolveServer(n, m, "url", "https", "http")
 	case "ldap":
@@ -134,6 +129,10 @@ func (l *loader) resolveServer(n *node, m *LoginModule, server string, schemes .
 	m.TLS = m.Type == "ldap" && valueOf[bool](s, "useSSL")
 	for _, text := range strings.Fields(s.text(server)) {
 		u, err := url.Parse(text)
+		if m.Type == "jwt" && (err != nil || u.Host == "") {
+			l.errorf(s.pos(server), "E-4", "<keys> %q is not a server URL; write one such as https://login.example.com/jwks.json, or name a file in <key-file>", shown(text))
+			continue
+		}
 		if err != nil || u.Host == "" || !slices.Contains(schemes, u.Scheme) {
 			l.errorf(s.pos(server), "E-4", "<%s> %q is not a server URL; example: %s://login.example.com/path", server, shown(text), schemes[0])
 			continue

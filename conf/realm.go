@@ -25,7 +25,8 @@ type Realm struct {
 	UserFailures   int           `conf:"kz:failures.user"` // in a minute; 0: no limit
 	ClientFailures int           `conf:"kz:failures.client"`
 	Modules        []*LoginModule
-	Unsupported    string // not "": why no service may rely on this realm here
+	Claims         []string // that the kz:claim.header of its services name, sorted
+	Unsupported    string   // not "": why no service may rely on this realm here
 	Pos            Pos
 
 	checkedBy []string // the types of login module that can check what Scheme brings

@@ -54,6 +54,9 @@ func (c *Config) SecretFiles() []SecretFile {
 	for _, r := range c.Realms {
 		for _, m := range r.Modules {
 			add(m.File, "passwords")
+			if m.KeyFile != nil { // a JWKS may have secrets too, or gain them later
+				add(m.KeyFile.Path, "the keys of tokens")
+			}
 		}
 	}
 	add(c.Gateway.Operators.TokenFile, "tokens")

@@ -8,6 +8,7 @@ func TestEveryPathOptionIsSecretOrPublic(t *testing.T) {
 		"file": true, "filename": true, "password-file": true, "kz:file": true, "kz:key-file": true, "kz:storage": true,
 		"kz:ca-file": true, "kz:account-key-file": true, "kz:dns-command": true, "kz:affinity.key-file": true,
 		"kz:reverse.key": true, "kz:connect.cookie.key-file": true, "kz:admin.token-file": true, "kz:client.ca-file": true,
+		"key-file": true, "secret-file": true,
 
 		"kz:body.file": false, "kz:bridge.directory": false, "kz:access.log": false, "kz:admin.socket": false,
 	}

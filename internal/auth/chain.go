@@ -43,6 +43,8 @@ type verdict struct {
 	bad   bool     // one of them has refused what the client sent
 
 	denial Denial // the highest of all modules
+
+	claims map[string]string // see [Result]
 }
 
 // login runs the chain. One without modules never passes. When it fails and a module

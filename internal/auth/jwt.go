@@ -23,13 +23,17 @@ import (
 // not expired. The issuer's keys are fetched when first needed, and again when a token names an unknown key. Such a
 // token is refused only if the key is still missing in a fetch that began after the key was first seen.
 type JWT struct {
-	Keys     string // URL of the issuer's key set (RFC 7517 §5), or of its OpenID configuration
-	Issuer   string // the required value of the claim iss
-	Audience string // the required value of the claim aud
+	Keys string // URL of the issuer's key set (RFC 7517 §5), or of its OpenID configuration
+	// File, unless nil, returns the current keys of a file. They take the place of Keys, and nothing is fetched.
+	File func() *FileKeys
+
+	Issuer   string // the required value of the claim iss; "" for any
+	Audience string // the required value of the claim aud; "" if tokens must have none (RFC 7519 §4.1.3)
 	User     string // the claim that holds the user's name
 	// Roles is the claim that holds the user's roles, as a list or a space-separated string. Dots select nested claims,
 	// as in realm_access.roles.
 	Roles  string
+	Claims []string     // the claims that a login passes on, named as for Roles
 	Client *http.Client // fetches the keys; its timeout applies
 	Logger *slog.Logger // nil discards log lines
 	// Last, unless nil, holds the last successful fetch from Keys, and is shared with other modules that have this URL.
@@ -83,7 +87,7 @@ func (j *JWT) Login(ctx context.Context, c *Credentials) ([]string, error) {
 		return nil, MalformedToken
 	}
 	verified := current && set.verifies(&token)
-	if !verified && !(current && set.has(token.kid)) {
+	if !verified && j.File == nil && !(current && set.has(token.kid)) {
 		key := keyNameOf(token.kid, c.Token)
 		if set == nil || !set.has(token.kid) {
 			j.missing.add(key)
@@ -105,7 +109,7 @@ func (j *JWT) Login(ctx context.Context, c *Credentials) ([]string, error) {
 	}
 	switch {
 	case verified:
-		return set.remember(hash, j.grantOf(readObject(token.claims))).admit(c, time.Now())
+		return set.remember(hash, j.grantOf(token.claims)).admit(c, time.Now())
 	case !set.supports(token.alg):
 		return nil, UnsupportedAlgorithm
 	case token.kid == "" || set.has(token.kid):
@@ -122,6 +126,9 @@ func normalizeIssuer(issuer string) string {
 
 // cachedKeys returns the cached key set. current is false if there is none, or if it is time to fetch it again.
 func (j *JWT) cachedKeys() (set *keySet, current bool) {
+	if j.File != nil {
+		return j.File().set, true
+	}
 	s := j.state()
 	return s.set, s.set != nil && (time.Since(s.fetchedAt) < keysAge || time.Since(s.attemptedAt) < keysPause)
 }

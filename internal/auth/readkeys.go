@@ -35,7 +35,7 @@ func readKeys(text []byte) (*keySet, error) {
 	text = bytes.TrimPrefix(text, []byte("\ufeff"))
 	var fields map[string]json.RawMessage
 	if err := json.Unmarshal(text, &fields); err != nil {
-		return nil, fmt.Errorf("the response is not a key set: %w", err)
+		return nil, fmt.Errorf("it is not a key set: %w", err)
 	}
 	s := new(keySet)
 	list, err := keysIn(fields)
@@ -91,7 +91,7 @@ func keysIn(fields map[string]json.RawMessage) (list []json.RawMessage, err erro
 		}
 	}
 	if len(list) == 0 {
-		return nil, errors.New("the response is not a key set: it has no keys")
+		return nil, errors.New("it is not a key set: it has no keys")
 	}
 	return list, nil
 }

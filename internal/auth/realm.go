@@ -57,6 +57,9 @@ type Result struct {
 	Lacks      string    // refused because the user does not have this role
 	Denial     Denial    // why the credentials were refused; 0 if they were not
 	User       string    // who lacks a role, or, if Limited, the name that the client claimed
+
+	// Claims has the text of each of [JWT].Claims that the token has, by name. It must not be changed.
+	Claims map[string]string
 }
 
 // Check decides about the value of an Authorization header (nil when there is
@@ -100,6 +103,7 @@ func (r *Realm) Check(ctx context.Context, client Client, authorization []byte, 
 		refused.Denial, refused.Expired = v.denial, v.denial == TokenExpired
 		return refused
 	}
+	v.claims = c.claims
 	return r.authorize(&v, c.Expires, requiredRoles, refused)
 }
 
@@ -125,7 +129,7 @@ func (r *Realm) authorize(v *verdict, expires time.Time, requiredRoles []string,
 	refused.User, refused.Lacks = v.user, missing(append(v.names, v.roles...), requiredRoles)
 	switch {
 	case refused.Lacks == "":
-		return Result{Principal: v.user, Roles: v.roles, Expires: expires}
+		return Result{Principal: v.user, Roles: v.roles, Claims: v.claims, Expires: expires}
 	case !v.asked, r.Scheme == Bearer: // other credentials change nothing; RFC 6750 §3.1
 		refused.Status = Forbidden
 	}

@@ -66,6 +66,8 @@ type Credentials struct {
 	// named is for the module that admits: whoever requires a role of the user's name can only
 	// mean him, because the module's store has no such role.
 	named bool
+	// claims are those of the first jwt module that has admitted the token; see [Result].
+	claims map[string]string
 }
 
 // endBy moves Expires forward to t.

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 
 	"github.com/kzfast/kzfast/conf"
@@ -47,7 +48,7 @@ func checkFiles(files []string, o conf.Options, here bool, build Builder, notes 
 		all = append(all, faults...)
 		if cfg != nil {
 			members = append(members, cfg)
-			unreadable := append(checkStores(cfg), TokenFile(cfg)...)
+			unreadable := slices.Concat(checkStores(cfg), checkKeyFiles(cfg), TokenFile(cfg))
 			if build != nil && !faults.Failed() && !host.Failed() && !unreadable.Failed() { // else it would repeat one of those
 				host = append(host, tryBuild(f, cfg, build)...)
 			}

@@ -30,6 +30,9 @@ func secretFiles(cfg *conf.Config) (found conf.Diagnostics) {
 			if m.Users != nil {
 				look(m.Pos, m.File, "passwords")
 			}
+			if f := m.KeyFile; f != nil && f.IsSecret {
+				look(f.Pos, f.Path, "the secret of tokens")
+			}
 		}
 	}
 	for _, st := range []*conf.Store{cfg.KeyStore, cfg.TrustStore} {

@@ -14,8 +14,8 @@ import (
 var remedies = [auth.NumDenials]string{
 	auth.UnreadableCredentials: "compare the client's Authorization header with <http-challenge-scheme>",
 	auth.MalformedToken:        "have the client send the whole token; an opaque one needs the login module kz:http",
-	auth.UnsupportedAlgorithm:  "have the issuer sign with a key that is in <keys>, as with RS256 or ES256; HS256 uses a shared secret, which issuers do not publish",
-	auth.UnknownKey:            "check that <keys> of the jwt module belongs to the issuer of the client's tokens",
+	auth.UnsupportedAlgorithm:  "RS256, ES256 and the like need the issuer's public key in <keys> or <key-file>; HS256 needs its shared secret in <secret-file>",
+	auth.UnknownKey:            "check that the keys of the jwt module belong to the issuer of the client's tokens",
 	auth.WrongAuthority:        "compare its authority with <issuer> of the kz:certificate module",
 	auth.NoCertificateName:     "compare its names with <user> of the kz:certificate module",
 	auth.CertificateExpired:    "renew it",

@@ -99,11 +99,14 @@ func (l *Logins) realmOf(c *conf.Realm) (*realm, error) {
 	key := failuresKey{c.Name, c.UserFailures, c.ClientFailures}
 	r.Failures = registry.LookupFunc(l.Scope, key, func() *auth.Failures { return &auth.Failures{OfUser: key.ofUser, OfClient: key.ofClient} })
 	for _, m := range c.Modules {
-		login, err := l.newLogin(m)
+		login, err := l.newLogin(c, m)
 		if err != nil {
 			return nil, err
 		}
 		r.Modules = append(r.Modules, auth.Module{Success: m.Flag, Login: login})
+		if m.KeyFile != nil { // it asks no server
+			continue
+		}
 		l.watchModule(c, login)
 		switch login.(type) {
 		case *auth.Certificate:
@@ -131,7 +134,7 @@ func (l *Logins) Certificates() bool {
 	return false
 }
 
-func (l *Logins) newLogin(m *conf.LoginModule) (auth.Login, error) {
+func (l *Logins) newLogin(c *conf.Realm, m *conf.LoginModule) (auth.Login, error) {
 	if m.Type == "file" {
 		var users []auth.User
 		for _, u := range m.Users.ByName {
@@ -142,6 +145,12 @@ func (l *Logins) newLogin(m *conf.LoginModule) (auth.Login, error) {
 	o := m.Options
 	if m.Type == "kz:certificate" {
 		return &m.Certificate, nil
+	}
+	if m.KeyFile != nil {
+		keys, err := l.stores.OpenKeyFile(m.KeyFile)
+		j := l.newJWT(c, m)
+		j.File = keys
+		return j, err
 	}
 	if m.TLS {
 		if err := l.stores.OpenTrust(); err != nil {
@@ -162,13 +171,18 @@ func (l *Logins) newLogin(m *conf.LoginModule) (auth.Login, error) {
 	context.AfterFunc(l.tasks.Ctx, transport.CloseIdleConnections)
 	if m.Type == "jwt" {
 		client.CheckRedirect = auth.KeepsTLS
-		l.keys[o["keys"]] = registry.Lookup[atomic.Pointer[auth.FetchedKeys]](l.Scope, o["keys"])
-		return &auth.JWT{
-			Keys: o["keys"], Issuer: o["issuer"], Audience: o["audience"], User: o["user"], Roles: o["roles"], Client: client, Logger: l.log,
-			Last: l.keys[o["keys"]], Roots: l.stores.Roots,
-		}, nil
+		j := l.newJWT(c, m)
+		j.Client, j.Roots, j.Last = client, l.stores.Roots, registry.Lookup[atomic.Pointer[auth.FetchedKeys]](l.Scope, j.Keys)
+		l.keys[j.Keys] = j.Last
+		return j, nil
 	}
 	return &auth.Remote{URL: o["url"], Client: client, Logger: l.log}, nil
+}
+
+// newJWT returns a module that still needs a source of keys.
+func (l *Logins) newJWT(c *conf.Realm, m *conf.LoginModule) *auth.JWT {
+	o := m.Options
+	return &auth.JWT{Keys: o["keys"], Issuer: o["issuer"], Audience: o["audience"], User: o["user"], Roles: o["roles"], Claims: c.Claims, Logger: l.log}
 }
 
 func (l *Logins) newLDAP(c *conf.LoginModule) (auth.Login, error) {

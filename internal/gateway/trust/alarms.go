@@ -22,14 +22,21 @@ func (st *Stores) stores() (list []*certs.Store) {
 
 // Troubles returns an alarm for each missing certificate, and each file that changed and can no longer be used.
 func (st *Stores) Troubles(time.Time) []api.Trouble {
-	list := st.missing()
+	var reasons []string
 	for _, s := range st.stores() {
-		for _, reason := range s.Refused() {
-			list = append(list, api.Trouble{Alarm: api.Alarm{
-				Name: "certificate_refused", Severity: api.Warning, About: reason, Text: "a changed file was rejected, and its previous contents stay in use: " + reason,
-				Remedy: "fix the file; it is reloaded automatically, but a restart would fail until then",
-			}})
+		reasons = append(reasons, s.Refused()...)
+	}
+	for _, f := range st.keyFiles {
+		if reason := f.current.Load().refusal; reason != "" {
+			reasons = append(reasons, reason)
 		}
+	}
+	list := st.missing()
+	for _, reason := range reasons {
+		list = append(list, api.Trouble{Alarm: api.Alarm{
+			Name: "certificate_refused", Severity: api.Warning, About: reason, Text: "a changed file was rejected, and its previous contents stay in use: " + reason,
+			Remedy: "fix the file; it is reloaded automatically, but a restart would fail until then",
+		}})
 	}
 	return list
 }

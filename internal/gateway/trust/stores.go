@@ -28,6 +28,7 @@ type Stores struct {
 	Authorities  atomic.Pointer[certs.Store] // the truststore; nil: servers are verified against the system's CAs
 	TrustChanged func()                      // is called when a file of CAs has changed; set before any is opened
 	clientCAs    []trusted                   // of kz:client.ca-file
+	keyFiles     []*keyFile                  // of jwt modules
 	forMembers   atomic.Pointer[memberTrust] // what MemberRoots gave last
 }
 
@@ -82,6 +83,9 @@ func (st *Stores) Contents() conf.Files {
 	for _, s := range st.stores() {
 		maps.Copy(all, s.Contents())
 	}
+	for _, f := range st.keyFiles {
+		all[f.Path] = f.current.Load().data
+	}
 	return all
 }
 
@@ -89,6 +93,9 @@ func (st *Stores) Contents() conf.Files {
 func (st *Stores) Close() {
 	for _, s := range st.stores() {
 		s.Close()
+	}
+	for _, f := range st.keyFiles {
+		f.close()
 	}
 }
 
