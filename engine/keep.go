@@ -157,9 +157,9 @@ func (l *Loop) Continue(k *Kept, prefix []byte, open func(*Conn) Handler) {
 	l.resume(k, open, func(c *Conn) { c.deliver(l, prefix) })
 }
 
-// ContinueTLS is Continue for a conn with TLS.
-func (l *Loop) ContinueTLS(k *Kept, prefix []byte, open func(*TLS) Handler) {
-	t := k.TLS.open()
+// ContinueTLS is Continue for a conn with TLS. chain is [KeptTLS.Chain], parsed.
+func (l *Loop) ContinueTLS(k *Kept, chain []*x509.Certificate, prefix []byte, open func(*TLS) Handler) {
+	t := k.TLS.open(chain)
 	l.resume(k, func(c *Conn) Handler {
 		t.c = c
 		t.begin(open)
@@ -280,7 +280,7 @@ func (t *TLS) Keep() (k Kept, ok bool) {
 	return k, true
 }
 
-func (k *KeptTLS) open() *TLS {
+func (k *KeptTLS) open(chain []*x509.Certificate) *TLS {
 	t := &TLS{records: records{
 		rx: direction{k.In.Secret, k.In.Next}, tx: direction{k.Out.Secret, k.Out.Next}, updates: k.Updates, headLen: uint8(len(k.Head)),
 	}}
@@ -300,7 +300,7 @@ func (k *KeptTLS) open() *TLS {
 	if len(k.Part) > 0 {
 		t.part = &part{b: k.Part}
 	}
-	if chain, err := x509.ParseCertificates(k.Chain); err == nil && len(chain) > 0 {
+	if len(chain) > 0 {
 		t.lib = &memConn{state: &tls.ConnectionState{
 			Version: t.version(), HandshakeComplete: true, CipherSuite: k.Suite,
 			PeerCertificates: chain, VerifiedChains: [][]*x509.Certificate{chain},

@@ -144,7 +144,7 @@ func handOver(t *testing.T, from, to *Engine) (n int) {
 				case k.over:
 					l.Continue(&k.Kept, nil, nil)
 				case k.TLS != nil:
-					l.ContinueTLS(&k.Kept, nil, func(c *TLS) Handler { return &keeping{t, c, k.manner} })
+					l.ContinueTLS(&k.Kept, nil, nil, func(c *TLS) Handler { return &keeping{t, c, k.manner} })
 				default:
 					l.Continue(&k.Kept, nil, func(c *Conn) Handler { return &keeping{t, c, k.manner} })
 				}

@@ -3,9 +3,11 @@ package cli
 import (
 	"crypto/tls"
 	"crypto/x509"
+	"encoding/pem"
 
 	"github.com/spf13/cobra"
 
+	"github.com/kzfast/kzfast/internal/certs"
 	"github.com/kzfast/kzfast/internal/util/fileutil"
 )
 
@@ -27,7 +29,12 @@ func Trusting(file string) (*tls.Config, error) {
 		return nil, fail(Usage, "--cacert: %v", err)
 	}
 	roots := x509.NewCertPool()
-	if !roots.AppendCertsFromPEM(text) {
+	for block, rest := pem.Decode(text); block != nil; block, rest = pem.Decode(rest) {
+		if chain, err := certs.ParseChain(block.Bytes); err == nil && len(chain) == 1 && block.Type == "CERTIFICATE" {
+			roots.AddCert(chain[0])
+		}
+	}
+	if roots.Equal(x509.NewCertPool()) {
 		return nil, fail(Usage, "--cacert %s: no certificate found; want a PEM file with -----BEGIN CERTIFICATE-----", file)
 	}
 	return &tls.Config{RootCAs: roots}, nil

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/kzfast/kzfast/conf"
+	"github.com/kzfast/kzfast/internal/certs"
 )
 
 // These are the files of a plan with a firewall, which are all written to one directory.
@@ -106,7 +107,7 @@ func (c certificate) anchors(host string) (text []byte, err error) {
 }
 
 func chainOf(c *tls.Certificate) ([]*x509.Certificate, error) {
-	return x509.ParseCertificates(slices.Concat(c.Certificate...))
+	return certs.ParseChain(slices.Concat(c.Certificate...))
 }
 
 // NewReverseKey returns the content of a [ReverseKeyFile] with one new key.

@@ -13,6 +13,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/kzfast/kzfast/internal/certs"
 	"github.com/kzfast/kzfast/internal/front"
 	"github.com/kzfast/kzfast/internal/gateway/trust"
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
@@ -122,7 +123,7 @@ func readFormat1(b []byte) (c RelayedClient, made time.Time, err error) {
 	}
 	ip := netip.AddrFrom16([16]byte(b[voucherAddr:voucherPort])).Unmap()
 	c.Addr = netip.AddrPortFrom(ip, binary.BigEndian.Uint16(b[voucherPort:]))
-	c.Chain, err = x509.ParseCertificates(b[voucherChain:])
+	c.Chain, err = certs.ParseChain(b[voucherChain:])
 	return c, time.Unix(int64(binary.BigEndian.Uint64(b[voucherTime:])), 0), err
 }
 
@@ -136,7 +137,7 @@ func readFields(b []byte) (c RelayedClient, made time.Time, err error) {
 		case voucherClient:
 			err = c.Addr.UnmarshalBinary(v)
 		case voucherCertificates:
-			c.Chain, err = x509.ParseCertificates(v)
+			c.Chain, err = certs.ParseChain(v)
 		}
 		return err
 	})

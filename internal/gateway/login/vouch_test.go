@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/kzfast/kzfast/internal/certs"
 	"github.com/kzfast/kzfast/internal/snapshot/formats"
 	"github.com/kzfast/kzfast/internal/testutil/testkit"
 )
@@ -50,5 +51,17 @@ func TestVouchers(t *testing.T) {
 	}
 	if got := Vouchers(nil).Voucher(client, nil, now); got != noVoucher {
 		t.Errorf("a member without a key says %q", got)
+	}
+}
+
+func TestVoucherCarriesCAWithMappedConstraint(t *testing.T) {
+	store := testkit.Must(certs.Open(certs.Options{File: "../../certs/testdata/mapped/trust.pem"}))
+	defer store.Close()
+	v, now := NewVouchers([][]byte{[]byte("0123456789abcdef")}), time.Now()
+	client := RelayedClient{netip.MustParseAddrPort("192.0.2.1:1234"), store.Trusted()}
+	for _, text := range []string{v.Voucher(client, nil, now), v.write(2, client, nil, now)} {
+		if got, ok := v.read([]byte(text), nil, now); !ok || len(got.Chain) != 1 || !got.Chain[0].Equal(client.Chain[0]) {
+			t.Errorf("got %d certificates, %t; want the CA", len(got.Chain), ok)
+		}
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/kzfast/kzfast/engine"
+	"github.com/kzfast/kzfast/internal/certs"
 	"github.com/kzfast/kzfast/internal/front"
 	"github.com/kzfast/kzfast/internal/gateway/listeners/datagrams"
 	"github.com/kzfast/kzfast/internal/session"
@@ -144,7 +145,8 @@ func (p *Passage) resume(number int, prefix []byte, open func(accepted) session.
 		return t
 	}
 	if s.Conn.TLS != nil {
-		p.Loop.ContinueTLS(&s.Conn, prefix, func(t *engine.TLS) engine.Handler { return open(as(t)) })
+		chain, _ := certs.ParseChain(s.Conn.TLS.Chain) // the old process has parsed it; at worst, the client is anonymous
+		p.Loop.ContinueTLS(&s.Conn, chain, prefix, func(t *engine.TLS) engine.Handler { return open(as(t)) })
 		return
 	}
 	p.Loop.Continue(&s.Conn, prefix, func(c *engine.Conn) engine.Handler { return open(as(c)) })
