@@ -1,6 +1,7 @@
 package main
 
 import (
+	"debug/buildinfo"
 	"fmt"
 	"os"
 	"os/exec"
@@ -13,7 +14,7 @@ import (
 )
 
 // TestGoInstall installs the newest commit as 'go install github.com/kzfast/kzfast/cmd/kzfast@latest' does,
-// from a module proxy in a folder. The program knows which release and commit it is.
+// from a module proxy in a folder. The program knows which release and commit it is, and has its GODEBUG defaults.
 //
 //ci:must-run // the program knows what it was built from
 func TestGoInstall(t *testing.T) {
@@ -50,6 +51,15 @@ func TestGoInstall(t *testing.T) {
 		"GOSUMDB=off", "GOGC=400", "GOFLAGS=-modcacherw -trimpath", "CGO_ENABLED=0") // the last two share what the release has compiled
 	if out, err := install.CombinedOutput(); err != nil {
 		t.Fatalf("go install: %v\n%s", err, out)
+	}
+	built, err := buildinfo.ReadFile(filepath.Join(dir, "kzfast"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, setting := range []string{"tlsdemote256ecc=0", "x509sslcertoverrideplatform=0"} {
+		if !strings.Contains(built.String(), setting) {
+			t.Errorf("the program lacks the GODEBUG default %s", setting)
+		}
 	}
 	said := run(t, filepath.Join(dir, "kzfast"), "version")
 	release := build.This().Release
