@@ -101,6 +101,7 @@ var acceptBlock = blockOf("accept-options",
 	row("tcp.maximum.outbound.rate", Rate, "", "Bandwidth limit per connection. Linux only, except for plain HTTP").unset("unlimited").on(tcpPorts, notBalancers),
 	row("ssl.ciphers", CSV, "", "TLS 1.2 cipher suites, by OpenSSL or IANA name").unset("ECDHE without CBC").breaking("O-4", "").each(cipherFault).or("tls.ciphers").on(tlsAccepts.or(innerGateways)),
 	row("ssl.protocols", CSV, "", "TLS versions. All versions from the oldest to the newest listed are enabled").withKeywords(tlsVersions...).unset("TLSv1.2,TLSv1.3").or("tls.protocols").on(tlsAccepts.or(innerGateways)),
+	row("kz:ssl.groups", CSV, "", "[Key exchange groups](../tls.md#key-exchange-groups), such as `X25519,P-256`").unset("all but P-521").reading(tlsGroupList).on(tlsAccepts.or(innerGateways)),
 	row("ssl.encryption", Switch, "enabled", "Disable it when a load balancer terminates TLS: the socket is plain, and the URI stays `wss` or `https`").or("tls.encryption").on(secureAccepts),
 	oneOf("ssl.verify-client", "none", "Mutual TLS: verify client certificates against `kz:client.ca-file`, or else the truststore", verifyClientWords...).or("tls.verify-client").on(tlsAccepts),
 	row("http.realm", Name, "", "Several realms for one service").as(Refused, "several realms for one service are not supported; use realm-name"),
@@ -152,6 +153,7 @@ func (l *loader) acceptOptions(n *node, s settings, o *AcceptOptions) {
 	s.fill(o)
 	o.Binds, o.Transports = l.binds(n, s), l.transports(n, s)
 	l.checkTLSVersions(n, s, "ssl.protocols", &o.TLS)
+	l.checkTLSGroups(n, s, "kz:ssl.groups", o.TLS)
 	l.checkProxyURL(n, s)
 	l.clientLimits(n, s, &o.Clients)
 	carriers, _ := parseCSV(s.text("kz:ws.carriers"))

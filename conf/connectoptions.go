@@ -71,6 +71,7 @@ var connectBlock = blockOf("connect-options",
 	row("ws.version", Text, "rfc6455", "WebSocket version for the backend. `draft-75` is refused, and any other value means RFC 6455").on(webSocketBackends),
 	row("ssl.ciphers", CSV, "", "Cipher suites for TLS backends").unset("Go's defaults").breaking("O-4", "").each(cipherFault).or("tls.ciphers").on(tlsBackends),
 	row("ssl.protocols", CSV, "", "TLS versions for TLS backends").withKeywords(tlsVersions...).unset("Go's defaults").or("tls.protocols").on(tlsBackends),
+	row("kz:ssl.groups", CSV, "", "[Key exchange groups](../tls.md#key-exchange-groups) to offer to TLS backends").unset("all").reading(tlsGroupList).on(tlsBackends),
 	row("ssl.encryption", Switch, "enabled", "Disable it to connect to a secure URI in plain text").or("tls.encryption").on(secureBackends),
 	row("http.maximum.redirects", Integer, "0", "Backend redirects to follow per request or connection. Further redirects are passed to the client of `http.proxy`, and fail a WebSocket connect").on(redirectingBackends),
 	row("http.max.authentication.attempts", Integer, "0", "Retries after a backend's 401").as(Ignored, "a backend's 401 is passed on to the client"),
@@ -90,6 +91,7 @@ func (l *loader) connectOptions(n *node, s settings, o *ConnectOptions) {
 	l.checkSources(n, s, o)
 	o.Transports = l.transports(n, s)
 	l.checkTLSVersions(n, s, "ssl.protocols", &o.TLS)
+	l.checkTLSGroups(n, s, "kz:ssl.groups", o.TLS)
 	if t := l.typeOf(n); o.ProxyProtocol && t != nil && t.shares {
 		l.warnf(s.pos("kz:proxy.protocol"), "KZ-16", "%s: <kz:proxy.protocol> has no effect on the connections of type %s, which belong to no single client; remove it", l.service(n), t.name)
 		o.ProxyProtocol = false

@@ -49,8 +49,8 @@ func (l *loader) listenAt(g *endpointBuilder) {
 
 	if first := l.firstOn(a); first != nil {
 		shared = &first.AcceptOptions
-		if option, _, _ := g.tls.Differs(TLSOptions{Ciphers: shared.TLS.Ciphers, Protocols: shared.TLS.Protocols}); option != "" && g.tlsFrom != nil {
-			l.warnf(g.tlsFrom.pos, "T-7", "<%s> has no effect, the tunnel endpoint %s shares %s with service %q and has its TLS options; set ssl.ciphers and ssl.protocols there, or use another port", g.tlsFrom.tag(), g.Place, a.Bind, shown(first.Name))
+		if option, _, _ := g.tls.Differs(TLSOptions{Ciphers: shared.TLS.Ciphers, Protocols: shared.TLS.Protocols, Groups: shared.TLS.Groups}); option != "" && g.tlsFrom != nil {
+			l.warnf(g.tlsFrom.pos, "T-7", "<%s> has no effect, the tunnel endpoint %s shares %s with service %q and has its TLS options; set ssl.ciphers, ssl.protocols and kz:ssl.groups there, or use another port", g.tlsFrom.tag(), g.Place, a.Bind, shown(first.Name))
 		}
 	} else {
 		settingsOf(acceptBlock, l.defaults.one("accept-options")).fill(shared)

@@ -144,6 +144,8 @@ func TestEveryOptionLoads(t *testing.T) {
 			value = e.Default
 		case e.canonical() == "ssl.protocols":
 			value = "TLSv1.3"
+		case e.Name == "kz:ssl.groups":
+			value = "X25519"
 		}
 		body := `<service><name>p</name><accept>ws://h:1/</accept><connect>tcp://h:2</connect><type>proxy</type><` + e.Parent + `><` + e.Name + `>` + value + `</` + e.Name + `></` + e.Parent + `></service>`
 		_, ds := Parse("m.xml", []byte(document(body)), Options{})

@@ -21,7 +21,7 @@ type Meeting struct {
 	Roams  bool          `conf:"kz:reverse,derived"`                   // configured by kz:reverse: also connect to the other members of the outer cluster
 	Retry  time.Duration `conf:"socks.retry.maximum.interval,derived"` // the shortest
 	Spare  int           `conf:"prepared.connection.count,derived"`    // idle dedicated tunnels per name
-	TLS    TLSOptions    // socks.ssl.ciphers, socks.ssl.protocols
+	TLS    TLSOptions    // socks.ssl.ciphers, socks.ssl.protocols, kz:socks.ssl.groups
 	Proxy  *url.URL      // nil: the environment decides
 	Direct bool          // http.nonProxyHosts matches the endpoint: no proxy, regardless of the environment
 }

@@ -14,6 +14,7 @@ var (
 		oneOf("socks.mode", "forward", "Must be `reverse` for a `socks://` transport: the inner gateway connects, and the outer gateway listens. Forward SOCKS is not supported", means("forward", false), means("reverse", true)),
 		row("socks.ssl.ciphers", CSV, "", "Cipher suites of a TLS tunnel endpoint that does not share its port with accepts").unset("`ssl.ciphers`, if there is no other TLS layer").breaking("O-4", "").each(cipherFault).or("socks.tls.ciphers"),
 		row("socks.ssl.protocols", CSV, "", "TLS versions of such an endpoint").withKeywords(tlsVersions...).unset("`ssl.protocols`, if there is no other TLS layer").or("socks.tls.protocols"),
+		row("kz:socks.ssl.groups", CSV, "", "Key exchange groups of such an endpoint").unset("`kz:ssl.groups`, if there is no other TLS layer").reading(tlsGroupList),
 	}
 
 	// innerRows belong in accept-options.
@@ -41,7 +42,7 @@ var (
 
 // reverseOnly reports whether an option in a block applies only to reversed accepts or connects.
 func reverseOnly(b *block, tag string) bool {
-	return strings.HasPrefix(tag, "socks.") || strings.HasPrefix(tag, "kz:reverse") || b == connectBlock && (tag == "tcp.bind" || tag == "ssl.verify-client")
+	return strings.HasPrefix(strings.TrimPrefix(tag, "kz:"), "socks.") || strings.HasPrefix(tag, "kz:reverse") || b == connectBlock && (tag == "tcp.bind" || tag == "ssl.verify-client")
 }
 
 // own reports whether an option is set in the service itself rather than in service-defaults.
@@ -111,17 +112,19 @@ func (l *loader) checkUnusedReverseDefaults() {
 // options apply to the endpoint if it has no other TLS layer.
 func (l *loader) endpointTLS(n *node, s settings, c Carrier) (o TLSOptions, from *node) {
 	tagOf := func(tag string) string {
-		if plain := strings.TrimPrefix(tag, "socks."); !s.has(tag) && s.own(n, plain) && !c.TLS {
+		if plain := strings.Replace(tag, "socks.", "", 1); !s.has(tag) && s.own(n, plain) && !c.TLS {
 			return plain
 		}
 		return tag
 	}
-	ciphers, protocols := tagOf("socks.ssl.ciphers"), tagOf("socks.ssl.protocols")
+	ciphers, protocols, groups := tagOf("socks.ssl.ciphers"), tagOf("socks.ssl.protocols"), tagOf("kz:socks.ssl.groups")
 	o = TLSOptions{Encryption: true}
 	o.Ciphers, _ = s.value(ciphers).([]string)
 	o.Protocols, _ = s.value(protocols).([]string)
+	o.Groups, _ = s.value(groups).([]tls.CurveID)
 	l.checkTLSVersions(n, s, protocols, &o)
-	return o, cmp.Or(s.nodes[ciphers], s.nodes[protocols])
+	l.checkTLSGroups(n, s, groups, o)
+	return o, cmp.Or(s.nodes[ciphers], s.nodes[protocols], s.nodes[groups])
 }
 
 // reverseKeys reads the file that kz:reverse.key names, and caches it.

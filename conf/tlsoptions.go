@@ -11,6 +11,7 @@ import (
 type TLSOptions struct {
 	Ciphers      []string           `conf:"ssl.ciphers"`   // as written; nil the platform's
 	Protocols    []string           `conf:"ssl.protocols"` // as written, known ones only; nil the platform's
+	Groups       []tls.CurveID      `conf:"kz:ssl.groups"` // sorted; nil for the defaults
 	Encryption   bool               `conf:"ssl.encryption"`
 	VerifyClient tls.ClientAuthType `conf:"ssl.verify-client"`
 	ClientCAFile string             `conf:"kz:client.ca-file"` // absolute; see [Service.ClientCAFile]
@@ -61,6 +62,7 @@ func (o TLSOptions) Differs(p TLSOptions) (option, x, y string) {
 		{"ssl.verify-client", wordFor(verifyClientWords, o.VerifyClient), wordFor(verifyClientWords, p.VerifyClient)},
 		{"ssl.ciphers", list(o.Ciphers), list(p.Ciphers)},
 		{"ssl.protocols", list(o.Protocols), list(p.Protocols)},
+		{"kz:ssl.groups", o.groupNames(), p.groupNames()},
 	} {
 		if d.x != d.y {
 			return d.name, d.x, d.y

@@ -8,9 +8,9 @@ import (
 	"github.com/kzfast/kzfast/conf"
 )
 
-// Config holds what the ssl options of a service say about versions and cipher suites.
+// Config holds what the ssl options of a service say about versions, cipher suites and groups.
 func (st *Stores) Config(c *conf.Service, o conf.TLSOptions) *tls.Config {
-	t := &tls.Config{MinVersion: tls.VersionTLS12, CipherSuites: st.suites(c, o.Ciphers)}
+	t := &tls.Config{MinVersion: tls.VersionTLS12, CipherSuites: st.suites(c, o.Ciphers), CurvePreferences: o.Groups}
 	if len(o.Protocols) > 0 {
 		t.MinVersion, t.MaxVersion = versions(o.Protocols)
 	}

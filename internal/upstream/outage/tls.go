@@ -20,7 +20,7 @@ var ErrNoHandshake = errors.New("it closed the connection during the TLS handsha
 
 // alerts explains the TLS alerts with which a backend may reject our handshake (RFC 8446 §6.2).
 var alerts = map[tls.AlertError]string{
-	40:  "it refused the TLS handshake: it may support none of our ciphers (ssl.ciphers), or ask for a client certificate",
+	40:  "it refused the TLS handshake: it may support none of our ciphers (ssl.ciphers) or groups (kz:ssl.groups), or ask for a client certificate",
 	42:  "it does not accept our client certificate, or asks for one that the keystore does not have",
 	43:  "it does not accept this kind of client certificate",
 	44:  "our client certificate is revoked",

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"net"
 	"net/netip"
+	"os"
+	"strings"
 	"time"
 
 	"github.com/kzfast/kzfast/engine"
@@ -57,19 +59,31 @@ func (k *socket) clientAuth() tls.ClientAuthType {
 	return auth
 }
 
-// What clients may choose unless ssl.ciphers says otherwise: the standard library's
-// choice without the suites of CBC, and without P-521, with which a handshake costs many
-// times as much. It is Mozilla's intermediate configuration.
-var (
-	Suites = []uint16{
-		tls.TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256, tls.TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256,
-		tls.TLS_ECDHE_ECDSA_WITH_AES_256_GCM_SHA384, tls.TLS_ECDHE_RSA_WITH_AES_256_GCM_SHA384,
-		tls.TLS_ECDHE_ECDSA_WITH_CHACHA20_POLY1305_SHA256, tls.TLS_ECDHE_RSA_WITH_CHACHA20_POLY1305_SHA256,
+// Suites are what clients may choose unless ssl.ciphers says otherwise: the standard library's choice without the
+// suites of CBC. It is Mozilla's intermediate configuration.
+var Suites = []uint16{
+	tls.TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256, tls.TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256,
+	tls.TLS_ECDHE_ECDSA_WITH_AES_256_GCM_SHA384, tls.TLS_ECDHE_RSA_WITH_AES_256_GCM_SHA384,
+	tls.TLS_ECDHE_ECDSA_WITH_CHACHA20_POLY1305_SHA256, tls.TLS_ECDHE_RSA_WITH_CHACHA20_POLY1305_SHA256,
+}
+
+// DefaultGroups returns what clients may choose unless kz:ssl.groups is set: Go's defaults without P-521, with which a
+// handshake costs many times as much. Go applies GODEBUG only to a configuration without a list, so it is applied here.
+func DefaultGroups() []tls.CurveID {
+	isOff := make(map[string]bool)
+	for setting := range strings.SplitSeq(os.Getenv("GODEBUG"), ",") {
+		name, value, _ := strings.Cut(setting, "=")
+		isOff[name] = value == "0"
 	}
-	Curves = []tls.CurveID{
-		tls.X25519MLKEM768, tls.SecP256r1MLKEM768, tls.SecP384r1MLKEM1024, tls.X25519, tls.CurveP256, tls.CurveP384,
+	groups := []tls.CurveID{tls.X25519, tls.CurveP256, tls.CurveP384}
+	switch {
+	case isOff["tlsmlkem"]:
+		return groups
+	case isOff["tlssecpmlkem"]:
+		return append(groups, tls.X25519MLKEM768)
 	}
-)
+	return append(groups, tls.X25519MLKEM768, tls.SecP256r1MLKEM768, tls.SecP384r1MLKEM1024)
+}
 
 // newShaker makes the TLS of a socket. All its accepts have the same options (T-7), but may differ in their client
 // CAs: the handshake takes those of any, and [Listeners.Trusts] those of the request's route.
@@ -79,7 +93,9 @@ func (ls *Listeners) newShaker(k *socket) (*engine.Handshaker, error) {
 	if t.CipherSuites == nil {
 		t.CipherSuites = Suites
 	}
-	t.CurvePreferences = Curves
+	if t.CurvePreferences == nil {
+		t.CurvePreferences = DefaultGroups()
+	}
 	t.GetCertificate = ls.Stores.Keys.For(k.accept.URI.Host)
 	t.ClientAuth = k.clientAuth()
 	if k.raw == nil {

@@ -92,7 +92,7 @@ func (m *Server) serveOperators(o *conf.Operators) error {
 			return fmt.Errorf("<kz:admin.listen> %s: there is no certificate", o.Listen.Socket())
 		}
 		certificate := func(h *tls.ClientHelloInfo) (*tls.Certificate, error) { return m.o.Keys().For(o.Listen.Host)(h) }
-		secure = &tls.Config{GetCertificate: certificate, CipherSuites: accept.Suites, CurvePreferences: accept.Curves}
+		secure = &tls.Config{GetCertificate: certificate, CipherSuites: accept.Suites, CurvePreferences: accept.DefaultGroups()}
 	}
 	return m.listen(o.Listen, func(l net.Listener) (func(), error) {
 		if at := l.Addr().(*net.TCPAddr); secure == nil && !at.IP.IsLoopback() {
