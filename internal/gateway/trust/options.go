@@ -35,6 +35,7 @@ var cipherGroups = []string{"DEFAULT", "DEFAULTS", "ALL", "HIGH", "MEDIUM"}
 
 // suites gives the cipher suites that a list names, nil for the platform's, which also take the
 // place of a list of nothing but suites that nobody should speak any more. TLS 1.3 has none to choose.
+// It warns only for the first service that has a list.
 func (st *Stores) suites(c *conf.Service, list []string) []uint16 {
 	if len(list) == 0 || slices.ContainsFunc(list, func(s string) bool { return slices.Contains(cipherGroups, s) }) {
 		return nil
@@ -44,15 +45,16 @@ func (st *Stores) suites(c *conf.Service, list []string) []uint16 {
 		known[s.Name] = s.ID
 		known[openSSLName(s.Name)] = s.ID
 	}
+	_, isRepeated := st.cipherLists.LoadOrStore(strings.Join(list, ","), true)
 	var ids []uint16
 	for _, name := range list {
 		if id, ok := known[name]; ok {
 			ids = append(ids, id)
-		} else if !strings.ContainsAny(name[:1], "!-+@") {
+		} else if !isRepeated && !strings.ContainsAny(name[:1], "!-+@") {
 			st.log.Warn("cipher suite unknown", "service", c.Name, "suite", name)
 		}
 	}
-	if ids == nil {
+	if ids == nil && !isRepeated {
 		st.log.Warn("none of ssl.ciphers is known, the safe suites are used; name some of them or remove the option", "service", c.Name)
 	}
 	return ids

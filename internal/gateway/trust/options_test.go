@@ -1,6 +1,12 @@
 package trust
 
-import "testing"
+import (
+	"log/slog"
+	"strings"
+	"testing"
+
+	"github.com/kzfast/kzfast/conf"
+)
 
 func TestOpenSSLNames(t *testing.T) {
 	for name, want := range map[string]string{
@@ -15,5 +21,17 @@ func TestOpenSSLNames(t *testing.T) {
 		if got := openSSLName(name); got != want {
 			t.Errorf("openSSLName(%s) = %s, want %s", name, got, want)
 		}
+	}
+}
+
+// A list in service-defaults is read for every backend of every service.
+func TestUnknownSuitesAreReportedOnce(t *testing.T) {
+	var log strings.Builder
+	st := New(new(conf.Config), slog.New(slog.NewTextHandler(&log, nil)))
+	for range 200 {
+		st.Config(new(conf.Service), conf.TLSOptions{Ciphers: []string{"DHE-RSA-AES128-GCM-SHA256", "DHE-RSA-AES256-GCM-SHA384"}})
+	}
+	if got := strings.Count(log.String(), "level=WARN"); got != 3 {
+		t.Errorf("got %d warnings, want one for each suite and one for the list", got)
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"maps"
 	"slices"
+	"sync"
 	"sync/atomic"
 
 	"github.com/kzfast/kzfast/conf"
@@ -30,6 +31,7 @@ type Stores struct {
 	clientCAs    []trusted                   // of kz:client.ca-file
 	keyFiles     []*keyFile                  // of jwt modules
 	forMembers   atomic.Pointer[memberTrust] // what MemberRoots gave last
+	cipherLists  sync.Map                    // the values of ssl.ciphers that have been checked
 }
 
 // New makes the stores of a configuration. Nothing is read yet.
