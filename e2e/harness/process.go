@@ -9,6 +9,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"runtime"
+	"slices"
 	"strings"
 	"sync"
 	"syscall"
@@ -58,7 +59,8 @@ func StartWith(t *testing.T, dir, name string, prepare func(*exec.Cmd), argv ...
 	defer out.Close()
 	p.Cmd = exec.Command(argv[0], argv[1:]...)
 	p.Cmd.Dir, p.Cmd.Stdout, p.Cmd.Stderr = dir, out, out
-	p.Cmd.Env = os.Environ()
+	// A GOGC that is meant for compilers would turn off the gateway's own tuning, and distort every measurement of memory.
+	p.Cmd.Env = slices.DeleteFunc(os.Environ(), func(v string) bool { return strings.HasPrefix(v, "GOGC=") })
 	p.Cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL, Setpgid: true}
 	prepare(p.Cmd)
 	started := make(chan error)
