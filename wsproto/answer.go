@@ -21,6 +21,9 @@ func AppendAccept(dst, key []byte) []byte {
 	return base64.StdEncoding.AppendEncode(dst, sum[:])
 }
 
+// KaazingReason is the reason phrase of KAAZING Gateway's 101. Its Java, iOS and C clients refuse any other.
+const KaazingReason = "Web Socket Protocol Handshake"
+
 // An Answer is the 101 of a successful opening handshake (protocol.md §1.7).
 // The zero value is complete; every field adds lines. It may be reused.
 type Answer struct {
@@ -30,14 +33,21 @@ type Answer struct {
 	SetCookie  []byte        // value of a Set-Cookie line, written last
 	Server     []byte
 	Date       []byte // IMF-fixdate, 29 bytes
+
+	// IsKaazing selects [KaazingReason] instead of the standard reason phrase, "Switching Protocols".
+	IsKaazing bool
 }
 
 // Append appends the answer to r, which [CheckUpgrade] has let pass. The
 // Upgrade value is `WebSocket` if the client wrote exactly that.
 func (a *Answer) Append(dst []byte, r *http1.Request) []byte {
-	dst = append(dst, "HTTP/1.1 101 Web Socket Protocol Handshake\r\n"...)
+	if a.IsKaazing {
+		dst = append(dst, "HTTP/1.1 101 "+KaazingReason+"\r\n"...)
+	} else {
+		dst = append(dst, "HTTP/1.1 101 Switching Protocols\r\n"...)
+	}
 	h := a.Headers
-	if !http1.InOrder(h) {
+	if len(h) > 1 && !http1.InOrder(h) {
 		var buf [24]http1.Field
 		h = http1.Sort(append(buf[:0], h...))
 	}

@@ -63,7 +63,7 @@ func TestAnswer(t *testing.T) {
 		field("Access-Control-Allow-Origin", "http://localhost:8001"),
 	}
 	both := []string{"x-kaazing-idle-timeout; timeout=2000", "x-kaazing-ping-pong; 01010102"}
-	server := Answer{Server: []byte("Kaazing Gateway"), Date: testDate}
+	server := Answer{Server: []byte("Kaazing Gateway"), Date: testDate, IsKaazing: true}
 	with := func(change func(*Answer)) Answer { a := server; change(&a); return a }
 	tests := []struct {
 		name    string
@@ -87,10 +87,10 @@ func TestAnswer(t *testing.T) {
 		{"everything", Answer{Protocol: "p", Extensions: []string{"e"}, Server: []byte("S"), Date: []byte("D"), SetCookie: []byte("a=b; Path=/"),
 			Headers: []http1.Field{field("X-Z", "1"), field("Set-Cookie", "first=1"), field("access-control-allow-origin", "o"), field("Retry-After", "2"),
 				field("X-A", "3"), field("X-a", "4")}}, "websocket", 0,
-			"HTTP/1.1 101 Web Socket Protocol Handshake\r\naccess-control-allow-origin: o\r\nConnection: Upgrade\r\nDate: D\r\nRetry-After: 2\r\n" +
+			"HTTP/1.1 101 Switching Protocols\r\naccess-control-allow-origin: o\r\nConnection: Upgrade\r\nDate: D\r\nRetry-After: 2\r\n" +
 				accept + "Sec-WebSocket-Extensions: e\r\nSec-WebSocket-Protocol: p\r\nServer: S\r\nUpgrade: websocket\r\n" +
 				"X-A: 3\r\nX-a: 4\r\nX-Z: 1\r\nSet-Cookie: first=1\r\nSet-Cookie: a=b; Path=/\r\n\r\n"},
-		{"bare", Answer{}, "websocket", 0, "HTTP/1.1 101 Web Socket Protocol Handshake\r\nConnection: Upgrade\r\n" + accept + "Upgrade: websocket\r\n\r\n"},
+		{"bare", Answer{}, "websocket", 0, "HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\n" + accept + "Upgrade: websocket\r\n\r\n"},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {

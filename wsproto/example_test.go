@@ -27,7 +27,7 @@ func Example() {
 	a := wsproto.Answer{Server: []byte("Kaazing Gateway"), Date: []byte("Sun, 22 Nov 2026 11:00:00 GMT")}
 	fmt.Print(strings.ReplaceAll(string(a.Append(nil, &r)), "\r\n", "\n"))
 	// Output:
-	// HTTP/1.1 101 Web Socket Protocol Handshake
+	// HTTP/1.1 101 Switching Protocols
 	// Connection: Upgrade
 	// Date: Sun, 22 Nov 2026 11:00:00 GMT
 	// Sec-WebSocket-Accept: s3pPLMBiTxaQ9kYGzzhZRbK+xOo=

@@ -236,7 +236,7 @@ func (x *exchange) redirectInBand(req *request, a *Decision) outcome {
 	}
 	upgradeResponse := wsproto.Answer{
 		Protocol: route.Subprotocols.selected(protocol, offered), Extensions: wsx.Negotiate(r, route.extensions()).Lines(),
-		Headers: req.withRenewed(req.cors), SetCookie: a.SetCookie, Server: w.server(route), Date: w.Date(),
+		Headers: req.withRenewed(req.cors), SetCookie: a.SetCookie, Server: w.server(route), Date: w.Date(), IsKaazing: true,
 	}
 	w.Out = upgradeResponse.Append(w.Out[:0], r)
 	w.Out = wsx.AppendRedirect(w.Out, a.Location)

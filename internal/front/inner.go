@@ -80,7 +80,7 @@ func (h *extendedHandler) accept(c upgrader, req *request, a *Decision) outcome 
 	directive := wsx.AfterOuter(true, params.Directives, balancer, member)
 
 	granted := wsx.Negotiate(r, route.extensions())
-	answer := wsproto.Answer{Protocol: wsx.Subprotocol, Extensions: granted.Lines(), Headers: req.withRenewed(route.handshakeFields(nil, cors)), Server: w.server(route), Date: w.Date()}
+	answer := wsproto.Answer{Protocol: wsx.Subprotocol, Extensions: granted.Lines(), Headers: req.withRenewed(route.handshakeFields(nil, cors)), Server: w.server(route), Date: w.Date(), IsKaazing: true}
 	if a != nil {
 		answer.SetCookie = a.SetCookie
 	}

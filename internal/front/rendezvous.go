@@ -43,7 +43,10 @@ func (z rendezvous) accept(c upgrader, req *request) outcome {
 	}
 	t, route, r, early := req.Client, req.route, req.Head, req.early()
 	w, protocol := z.w, z.acceptor.Subprotocol()
-	a := wsproto.Answer{Protocol: firstSubprotocol(headers.Offered(r), func(name string) bool { return name == protocol }), Server: w.server(route), Date: w.Date()}
+	a := wsproto.Answer{
+		Protocol: firstSubprotocol(headers.Offered(r), func(name string) bool { return name == protocol }),
+		Server:   w.server(route), Date: w.Date(), IsKaazing: w.options.KaazingReason,
+	}
 	w.Out = a.Append(w.Out[:0], r)
 	c.served(&w.res.delivery, 101, 0, true)
 	t.Write(w.Out)

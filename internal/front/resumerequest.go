@@ -200,6 +200,8 @@ func (r *resumeAttempt) handshakeResponse(protocol string) wsproto.Answer {
 	return wsproto.Answer{
 		Protocol: route.Subprotocols.selected(protocol, headers.Offered(req.Head)),
 		Headers:  req.withRenewed(route.handshakeFields(nil, append(slices.Clip(req.cors), req.resumeField()))), Server: w.server(route), Date: w.Date(),
+
+		IsKaazing: w.options.KaazingReason,
 	}
 }
 

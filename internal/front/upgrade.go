@@ -102,8 +102,11 @@ func (x *exchange) accept(req *request, how session.Arrival, location []byte) ou
 	if deflate {
 		a.Extensions = append(a.Extensions, extension)
 	}
+	directives, _ := head.QueryParam(".kl")
+	wantsDirectives := string(directives) == "Y"
+	a.IsKaazing = wantsDirectives || w.options.KaazingReason
 	w.Out = a.Append(w.Out[:0], head)
-	if v, _ := head.QueryParam(".kl"); string(v) == "Y" {
+	if wantsDirectives {
 		w.Out = wsx.AppendContinue(w.Out)
 	}
 	beat := websocket.Heartbeat(head)

@@ -19,6 +19,8 @@ import (
 type Options struct {
 	// Server is the value of the Server response header. If it is empty, the header is omitted.
 	Server string
+	// KaazingReason gives every handshake KAAZING Gateway's reason phrase. Without it, only KAAZING's clients get that.
+	KaazingReason bool
 	// Responses has the error pages and headers for routes that have none of their own. It may be nil.
 	Responses *OwnResponses
 	// Head limits the size of request heads.

@@ -147,6 +147,7 @@ func (g *Gateway) frontOptions() *front.Options {
 		Server: g.cfg.Gateway.ServerHeader,
 		Head:   http1.Limits{},
 
+		KaazingReason:   g.cfg.Kind() == conf.KaazingFile,
 		RequestIDHeader: g.cfg.Gateway.RequestIDHeader,
 		Responses:       g.services.accepts.DefaultResponses(),
 

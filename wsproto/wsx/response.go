@@ -42,7 +42,7 @@ func AppendResponse(dst []byte, r *http1.Reply) []byte {
 // negotiated, nil for none; upgrade is the Upgrade value to repeat, nil for
 // "websocket". Date, Server and CORS lines are the caller's.
 func Upgrade(r *http1.Reply, accept, protocol, upgrade []byte, granted Extensions) {
-	r.Status = 101
+	r.Status, r.Reason = 101, wsproto.KaazingReason
 	r.Add(hConnection, vUpgrade)
 	r.Add(hAccept, accept)
 	r.Fields = granted.fields(r.Fields)

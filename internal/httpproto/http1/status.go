@@ -38,7 +38,7 @@ func ReasonPhrase(status int) string {
 
 var reasons = [...]string{
 	100: "Continue",
-	101: "Web Socket Protocol Handshake",
+	101: "Switching Protocols",
 	200: "OK",
 	201: "Created",
 	202: "Accepted",
