@@ -109,6 +109,9 @@ func (x *exchange) bufferAndDispatch(req *request) outcome {
 	switch {
 	case req.target.Endpoint == resolve.EndpointBalancer && req.source:
 		return x.balanceEvents(req)
+	case x.bodyUnread && req.target.Endpoint == resolve.EndpointBalancer && req.via != httpxe.Enveloped &&
+		(req.Head.Chunked || req.Head.ContentLength > maxContent):
+		return x.dispatch(req) // A redirect needs no body. The client sends it again to the member.
 	case isUpload && req.via != httpxe.Enveloped && req.route.Balancer == nil:
 		return x.w.wse.upstream(x, req)
 	case isUpload && x.w.wse.isBeyondLimit(req):

@@ -60,7 +60,7 @@ func (g builder) newRoute(s *service, a *conf.Accept) (_ *front.Route, err error
 		ForwardAuth:   s.forwardAuth,
 		Forwards:      s.handshake != nil && c.ConnectOptions.ClientRequest,
 		Sticky:        stickiness(s),
-		AllowsUnusual: c.Redirect != nil && c.Redirect.KeepPath || c.FixedResponse != nil,
+		AllowsUnusual: c.Redirect != nil || c.FixedResponse != nil,
 		Redirects:     c.Redirect != nil,
 		MaxBody:       o.BodyMax,
 		KeepAlive:     o.KeepaliveTimeout,

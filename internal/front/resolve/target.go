@@ -144,19 +144,30 @@ func (t *Target[R]) fault() *http1.StatusError {
 			return errDotSegment
 		}
 	}
-	switch {
-	case head.Odd == nil:
+	if head.Odd == nil {
 		return nil
-	case t.Endpoint == EndpointHandler:
-		isAllowedRead := r.AllowsUnusualReads && isRead(head.Method)
-		if r.IsHTTPProxy || r.AllowsUnusual || isAllowedRead || t.isMissingSlash() {
-			return nil
-		}
-	case t.Endpoint != EndpointHandshake:
-	case r.Forwards, r.Subpaths != nil && r.Subpaths(t.Path[len(r.Path):]):
+	}
+	hasUnknownMethod := head.Odd.Status == http.StatusNotImplemented
+	isAccepted := false
+	switch t.Endpoint {
+	case EndpointHandler:
+		isAccepted = r.IsHTTPProxy || r.AllowsUnusual || r.AllowsUnusualReads && isRead(head.Method) || t.isMissingSlash()
+	case EndpointHandshake:
+		isAccepted = r.Forwards || r.passesSubpath(t.Path)
+	case EndpointBalancer:
+		isAccepted = hasUnknownMethod || r.passesSubpath(t.Path)
+	case EndpointNone:
+		isAccepted = hasUnknownMethod && t.isMissingSlash()
+	}
+	if isAccepted {
 		return nil
 	}
 	return head.Odd
+}
+
+// passesSubpath reports whether the route is a balancer that passes the part of path below its own on to the member.
+func (r *MatchCriteria) passesSubpath(path []byte) bool {
+	return r.Subpaths != nil && r.Subpaths(path[len(r.Path):])
 }
 
 func isRead(method []byte) bool {
