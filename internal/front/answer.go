@@ -156,6 +156,8 @@ func (x *exchange) settled(route *Route) {
 	x.requestID = ""
 	if route != nil {
 		x.keepAliveTimeout = route.KeepAlive
+	} else {
+		x.keepAliveTimeout = 0
 	}
 }
 

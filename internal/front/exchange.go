@@ -30,6 +30,7 @@ type exchange struct {
 	in       inputBuffer    // in buffers the input that has not been served yet.
 	progress http1.Progress // progress records how far an incomplete request head has been parsed.
 	mark     reuse.Mark     // mark is bookkeeping for the pool of exchanges. Its position in the struct avoids padding.
+	isTuned  bool           // An earlier request may have left its route's send rate and queue limit. See [untune].
 	// The http.keepalive.timeout of the last request's route. If it is 0, the port's timeout applies.
 	keepAliveTimeout time.Duration
 
@@ -221,6 +222,10 @@ func (x *exchange) serveRequests(p []byte) {
 		}
 		req := x.begin(&w.req, p, n)
 		x.asked(req)
+		if x.isTuned && !untune(x, req) {
+			x.delay(p)
+			return
+		}
 		switch x.serve(req) {
 		case ended:
 			return
@@ -385,8 +390,8 @@ func (x *exchange) Closed(err error) {
 // delayPoll is how often a delayed request is tried again.
 const delayPoll = 100 * time.Millisecond
 
-// delay buffers the request at the front of p, and serves it again after delayPoll. It is used during a binary upgrade
-// and while the client is over its rate limit.
+// delay buffers the request at the front of p, and serves it again after delayPoll. It is used during a binary upgrade,
+// while the client is over its rate limit, and while a rate-limited response is still being sent.
 func (x *exchange) delay(p []byte) outcome {
 	x.in.set(p)
 	x.state = stateDelayed

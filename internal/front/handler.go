@@ -1,6 +1,7 @@
 package front
 
 import (
+	"github.com/kzfast/kzfast/internal/front/resolve"
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/session/loophttp"
@@ -153,8 +154,25 @@ func (x *exchange) newRequestContext(req *request) *requestContext {
 	rc.startPacing()
 	if route.Options.Tune != nil {
 		route.Tune(x.t)
+		x.isTuned = true
 	}
 	return rc
+}
+
+// untune removes the send rate and the queue limit of an earlier request from the connection. The rate stays if the
+// handler of req has the same one. It reports false if req has to wait, because the end of the earlier response is still
+// subject to another rate. Only a pipelined request can arrive so early.
+func untune(x *exchange, req *request) bool {
+	var nextRate int64
+	if req.target.Endpoint == resolve.EndpointHandler {
+		nextRate = req.route.Rate
+	}
+	if unpace := x.w.options.Unpace; unpace != nil && !unpace(x.t, nextRate) {
+		return false
+	}
+	x.t.SetLimit(0)
+	x.isTuned = nextRate > 0
+	return true
 }
 
 // callHandler passes the request to the route's HTTP handler, or to the [DryRun] if there is one. It returns the

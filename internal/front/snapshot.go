@@ -108,6 +108,7 @@ func (k *KeptAdmission) Restore(h session.Handler) {
 	if x, ok := h.(*exchange); ok {
 		x.admission.charged = k.Charged
 		x.requestID = k.RequestID
+		x.isTuned = true // The socket keeps the rate that the previous process may have set.
 		if !k.Asked.IsZero() {
 			x.admission.backendAskedAt = time.Since(epoch) - time.Since(k.Asked)
 		}

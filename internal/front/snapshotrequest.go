@@ -68,6 +68,7 @@ func (w *Worker) restoreExchange(k *session.RequestSnapshot, t session.Transport
 	x := w.takeExchange()
 	x.t, x.w, x.port, x.requestStart = t, w, port, time.Now().Add(-k.Took)
 	x.requestID = k.Access.RequestID
+	x.isTuned = true // The socket keeps the rate that the previous process may have set.
 	if k.Recorded {
 		x.beginRecord([]byte(k.Method), []byte(k.Path), []byte(k.Agent), []byte(k.Access.Host), []byte(k.Access.Referrer))
 		x.record.User, x.record.Backend = k.User, k.Access.Backend

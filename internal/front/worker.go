@@ -59,6 +59,9 @@ type Options struct {
 	// ResetOnExit sets whether the kernel resets the connection t, instead of closing it normally, when the process
 	// exits. It may be nil.
 	ResetOnExit func(t session.Transport, reset bool)
+	// Unpace removes the send rate limit from the connection t, unless that is nextRate. It reports false and keeps
+	// another limit while t has unsent data. It may be nil.
+	Unpace func(t session.Transport, nextRate int64) bool
 	// Refused, if not nil, is called for each refused client, on the client's event loop.
 	Refused func(*Refusal)
 	// Served, if not nil, is called with the access log record of each request, on the request's event loop. It must

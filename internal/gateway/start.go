@@ -163,6 +163,7 @@ func (g *Gateway) frontOptions() *front.Options {
 		Owners:        g.owners,
 		Holding:       g.listeners.Holds,
 		ResetOnExit:   accept.ResetOnExit,
+		Unpace:        accept.Unpace,
 		Refused:       g.refusals.Add,
 		Served:        report.AccessLog{Log: g.opts.Access}.Served(),
 		Arrived:       g.members.Arrived,
