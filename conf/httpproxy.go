@@ -105,9 +105,6 @@ func (l *loader) checkHTTPProxy(n *node, s *Service, p settings) {
 	l.checkClientWindow(n, s, p)
 	for _, a := range s.Accepts {
 		l.checkNoQuery(a.Pos, n, "accept", a.URI)
-		if strings.HasSuffix(a.URI.Path, "*") { // Caddy's spelling of a prefix would match only a literal asterisk
-			l.errorf(a.Pos, "S-9", "%s: accept %s ends in an asterisk, but a path takes its subpaths without one; remove it", l.service(n), a.URI)
-		}
 	}
 	for _, c := range n.all("connect") {
 		if !strings.Contains(c.text, "?") {

@@ -50,6 +50,25 @@ func TestMisplacedAsterisksAndListeningUnixSocketsAreCalledUnsupported(t *testin
 	}
 }
 
+func TestAsteriskAtTheEndOfAPathIsRefusedForEveryType(t *testing.T) {
+	const prefix, exact = "ends in an asterisk, but a path takes its subpaths without one; remove it", "ends in an asterisk, which is no wildcard"
+	for service, want := range map[string]string{
+		"<accept>ws://a/ws/*</accept><connect>ws://b/ws/</connect><type>proxy</type>":                                  prefix,
+		"<accept>ws://a/ws/*</accept><connect>tcp://b:1</connect><type>proxy</type>":                                   exact,
+		"<accept>ws://a/ws/</accept><balance>ws://c/ws/*</balance><connect>ws://b/ws/</connect><type>proxy</type>":     "balance ws://c:80/ws/* " + prefix,
+		"<accept>ws://a/ws/*</accept><type>balancer</type>":                                                            prefix,
+		"<accept>ws://a/ws*</accept><type>echo</type>":                                                                 exact,
+		"<accept>ws://a/*</accept><connect>tcp://b:1</connect><type>broadcast</type>":                                  exact,
+		"<accept>http://a/*</accept><type>directory</type><properties><directory>/</directory></properties>":           prefix,
+		"<accept>http://a/*</accept><type>http.redirect</type><properties><location>http://b/</location></properties>": prefix,
+		"<accept>http://a/*</accept><type>http.response</type>":                                                        prefix,
+	} {
+		if got := faultsOfService(service); !strings.Contains(got, want) {
+			t.Errorf("%s: got %s, want %s", service, got, want)
+		}
+	}
+}
+
 func TestPrefixWithAnAsteriskIsExplained(t *testing.T) {
 	for path, refused := range map[string]bool{"/api*": true, "/api/*": true, "/*": true, "/api": false, "/*/": false} {
 		got := faultsOfService("<accept>http://a:80" + path + "</accept><connect>http://b:80/</connect><type>http.proxy</type>")

@@ -178,6 +178,7 @@ func (l *loader) resolveService(n *node) *Service {
 		l.resolveProperties(n, s, t)
 		l.resolveReversed(n, s)
 		l.checkWildcards(n, s)
+		l.checkPathWildcards(n, s)
 	}
 	return s
 }

@@ -88,3 +88,29 @@ func (l *loader) checkWildcardLocation(n *node, s *Service, at Pos) {
 		l.errorf(at, "S-11", "%s: accept %s has no wildcard for the asterisk in <location>; redirect it in a service of its own", l.service(n), s.Accepts[exact].URI)
 	}
 }
+
+// checkPathWildcards refuses an accept or balance URI whose path ends in an asterisk. That is Caddy's spelling of a
+// prefix, and would match only a literal asterisk.
+func (l *loader) checkPathWildcards(n *node, s *Service) {
+	check := func(at Pos, element string, u URI) {
+		if !strings.HasSuffix(u.Path, "*") {
+			return
+		}
+		reason := "but a path takes its subpaths without one; remove it"
+		isWebSocket := u.Scheme == "ws" || u.Scheme == "wss"
+		switch {
+		case !isWebSocket || s.Balancer != nil || s.HTTPProxy != nil || s.ConnectOptions.ClientRequest && s.Proxy != nil:
+		case s.Proxy != nil:
+			reason = "which is no wildcard; remove it. A proxy takes subpaths if it has a WebSocket backend and <kz:connect.request> client"
+		default:
+			reason = "which is no wildcard; write an accept for each path"
+		}
+		l.errorf(at, "S-9", "%s: %s %s ends in an asterisk, %s", l.service(n), element, u, reason)
+	}
+	for _, a := range s.Accepts {
+		check(a.Pos, "accept", a.URI)
+	}
+	for _, u := range s.Balances {
+		check(l.balances[use{s, u}], "balance", u)
+	}
+}
