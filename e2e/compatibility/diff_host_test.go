@@ -44,10 +44,13 @@ type deployment struct {
 // siteRoot, in a command or a file, stands for the directory "dist" of [siteFiles].
 const siteRoot = "/srv/app"
 
+// gzippedStyle is style.css in one uncompressed block.
+const gzippedStyle = "\x1f\x8b\x08\x00\x00\x00\x00\x00\x00\x03\x01\x04\x00\xfb\xffp {}\xdc\x94\x49\x90\x04\x00\x00\x00"
+
 // siteFiles are in the working directory of every deployment.
 var siteFiles = map[string]string{
 	"dist/index.html": "<p>app", "dist/app.js": mediumText[:3400], "dist/digits.txt": "0123456789", "dist/LICENSE": "text",
-	"dist/style.css": "p {}", "dist/style.css.gz": "precompressed", "dist/video.mp4": largeText[:300_000], "dist/a b.txt": "space",
+	"dist/style.css": "p {}", "dist/style.css.gz": gzippedStyle, "dist/video.mp4": largeText[:300_000], "dist/a b.txt": "space",
 	"dist/.env": "hidden", "dist/.git/config": "hidden", "dist/.well-known/security.txt": "contact",
 	"dist/docs/index.html": "<p>docs", "dist/assets/logo.svg": "<svg/>", "backend/api/users": "users",
 }

@@ -194,8 +194,8 @@ func makeDirectory(g *Gateway, s *service) error {
 	o := directory.Options{
 		Dir: p.Directory, Welcome: p.WelcomeFile, Fallback: p.Fallback, ErrorPages: p.ErrorPages, RevalidateHTML: p.RevalidateHTML,
 		Indexes: p.Indexes, FollowLinks: p.FollowLinks, DotFiles: p.ServeDotfiles, Ranges: p.Range,
-		Dates: registry.Lookup[directory.Dates](g.scope, nil),
-		MIME:  s.conf.MIME, DropQuery: !s.conf.AcceptOptions.KeepQuery, Precompressed: s.conf.AcceptOptions.HTTPCompression,
+		Dates: registry.Lookup[directory.Dates](g.scope, nil), Verifier: registry.Lookup[directory.Verifier](g.scope, nil),
+		MIME: s.conf.MIME, DropQuery: !s.conf.AcceptOptions.KeepQuery, Precompressed: s.conf.AcceptOptions.HTTPCompression,
 		Logger: g.log.With("service", s.conf.Name), Unchecked: g.cfg.Inherited(), Secrets: builder{g}.secrets(),
 	}
 	for _, l := range p.Locations {
@@ -229,7 +229,7 @@ func makeDirectory(g *Gateway, s *service) error {
 			return h, nil
 		}
 		h, err := directory.New(o)
-		if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		if h == nil { // A handler comes with an error if the directory is only missing.
 			return nil, err
 		}
 		byPath[o.Prefix] = h

@@ -102,9 +102,12 @@ func TestFallbackIsRevalidated(t *testing.T) {
 func TestFallbackIsPrecompressed(t *testing.T) {
 	t.Parallel()
 	s := startStaticSite(t, "<kz:compression>on</kz:compression>")
-	s.write("index.html.br")
+	const compressed = "\x90\x00\x10index.html\x03" // one uncompressed block of Brotli, and the empty last one
+	if err := os.WriteFile(filepath.Join(s.dir, "index.html.br"), []byte(compressed), 0o600); err != nil {
+		t.Fatal(err)
+	}
 	res, body := s.fetch("GET", "/about", "Accept-Encoding: br")
-	if vary := strings.Join(res.Header["Vary"], ","); body != "index.html.br" || !strings.Contains(vary, "Accept-Encoding") || !strings.Contains(vary, "Sec-Fetch-Dest") {
+	if vary := strings.Join(res.Header["Vary"], ","); body != compressed || !strings.Contains(vary, "Accept-Encoding") || !strings.Contains(vary, "Sec-Fetch-Dest") {
 		t.Errorf("%q with %v", body, res.Header)
 	}
 }

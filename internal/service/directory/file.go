@@ -140,7 +140,9 @@ func (h *Handler) serveVariant(w http.ResponseWriter, r *http.Request, original 
 	h.report(f.name, nil)
 	h.setSum(f, h.memory.checksum(f, opened))
 	h.noteDevice(f, opened)
-	h.cacheFile(v.key, f, opened)
+	if v.key != "" {
+		h.cacheFile(v.key, f, opened)
+	}
 	status, part, lines := h.evaluate(f, conditionsIn(r.Header), r.Method == http.MethodGet, h.now(), nil)
 	head := w.Header()
 	head["Content-Type"] = nil

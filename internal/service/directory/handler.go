@@ -81,8 +81,12 @@ type Options struct {
 	// Ranges answers single byte ranges with 206.
 	Ranges bool
 
-	// Precompressed serves NAME.br, NAME.zst or NAME.gz in place of NAME to a client that accepts it.
+	// Precompressed serves NAME.br, NAME.zst or NAME.gz in place of NAME to a client that accepts it, provided that
+	// it decompresses to the content of NAME.
 	Precompressed bool
+
+	// Verifier remembers which precompressed files have that content; nil gives the handler one of its own.
+	Verifier *Verifier
 
 	// Locations give Cache-Control and Expires to the files they match.
 	Locations []Location
@@ -105,7 +109,8 @@ type Options struct {
 	// Layout is that of the response heads.
 	Layout http1.Layout
 
-	// Logger gets a debug message for each file that is not served; nil = none.
+	// Logger gets a debug message for each file that is not served, and a warning for each precompressed file that has
+	// the wrong content; nil = none.
 	Logger *slog.Logger
 
 	// now is the clock for Expires and cache lifetimes; nil = time.Now.
@@ -143,10 +148,12 @@ type Handler struct {
 	observe func(file string, err error) // see Observed
 }
 
-// New checks o and returns its handler. The error names the faulty option. With
-// [fs.ErrNotExist] the handler can be used all the same: it answers 404 until the
-// directory is there.
+// New checks o and returns its handler. The error names the faulty option. If the directory is only missing, New
+// returns a handler with the error, which answers 404 until the directory is there. Otherwise the handler is nil.
 func New(o Options) (*Handler, error) {
+	if o.Verifier == nil {
+		o.Verifier = new(Verifier)
+	}
 	h := &Handler{
 		welcome: o.Welcome, fallback: o.Fallback, errorPages: o.ErrorPages,
 		indexes: o.Indexes, dotFiles: o.DotFiles, ranges: o.Ranges, dropQuery: o.DropQuery,

@@ -4,7 +4,6 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
-	"time"
 
 	"github.com/kzfast/kzfast/internal/httpproto/compression"
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
@@ -13,17 +12,13 @@ import (
 // extensions has the file extension of the precompressed file for each coding.
 var extensions = [...]string{compression.Gzip: ".gz", compression.Zstd: ".zst", compression.Brotli: ".br"}
 
-// staleAfter is how much older than its original a precompressed file may be. Tools copy a tree in any order, and some
-// round times to whole seconds.
-const staleAfter = 2 * time.Second
-
 // codingHeaders are the request headers that [Handler.accepted] reads.
 var codingHeaders = []string{"Accept-Encoding", "Cache-Control", "Range"}
 
 // A variant is the file that serves a request: the one that it names, or a precompressed one.
 type variant struct {
 	*file
-	key    string // key is the cache key.
+	key    string // key is the cache key, or "" if the choice of this variant must not be cached.
 	opened *os.File
 }
 
@@ -110,27 +105,24 @@ func (h *Handler) chooseVariant(r *http.Request, original variant) variant {
 		if !exists[coding] {
 			continue
 		}
-		if v, ok := h.openVariant(original, coding); ok {
-			return v
+		name := original.name + extensions[coding]
+		opened, info, status := h.open(name)
+		if status != 0 {
+			continue
 		}
+		matches, isFinal := h.verify(original.file, coding, info)
+		if !isFinal {
+			original.key = ""
+		}
+		if matches {
+			f := h.newFile(name, info)
+			f.media, f.policy, f.variants = original.media, original.policy, original.variants
+			f.coding = coding
+			return variant{f, original.key, opened}
+		}
+		_ = opened.Close() // The file was only read.
 	}
 	return original
-}
-
-func (h *Handler) openVariant(original variant, coding compression.Coding) (v variant, ok bool) {
-	name := original.name + extensions[coding]
-	opened, info, status := h.open(name)
-	if status != 0 {
-		return v, false
-	}
-	if info.isDir() || original.mtime.Sub(time.Unix(0, info.modified)) > staleAfter {
-		_ = opened.Close() // The file was only read.
-		return v, false
-	}
-	f := h.newFile(name, info)
-	f.media, f.policy, f.variants = original.media, original.policy, original.variants
-	f.coding = coding
-	return variant{f, original.key, opened}, true
 }
 
 // appendFields appends Content-Encoding and Vary, where they apply.

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/internal/front"
+	"github.com/kzfast/kzfast/internal/httpproto/compression"
 	"github.com/kzfast/kzfast/internal/testutil/handlertest"
 )
 
@@ -35,8 +36,15 @@ func serveCompressing(t *testing.T, base string) (*Handler, *handlertest.Server)
 	return h, handlertest.Serve(t, &front.Route{Handler: h, Compresses: true})
 }
 
+// bodies has the text "plain" by its content coding.
+var bodies = map[string]string{
+	"plain": "plain", "gzip": precompress(compression.Gzip, "plain"), "zstd": precompress(compression.Zstd, "plain"), "br": precompress(compression.Brotli, "plain"),
+}
+
 func TestPrecompressedFilesAreNegotiated(t *testing.T) {
-	h, s := serveCompressing(t, tree(t, map[string]string{"app.js": "plain", "app.js.gz": "gzip", "app.js.zst": "zstd", "app.js.br": "br", "lone.js.gz": "gzip"}))
+	h, s := serveCompressing(t, tree(t, map[string]string{
+		"app.js": "plain", "app.js.gz": bodies["gzip"], "app.js.zst": bodies["zstd"], "app.js.br": bodies["br"], "lone.js.gz": bodies["gzip"],
+	}))
 	tags := make(map[string]string)
 	for range 3 { // the last time from memory
 		for accept, want := range map[string]string{
@@ -45,7 +53,7 @@ func TestPrecompressedFilesAreNegotiated(t *testing.T) {
 			for _, path := range []string{"/app.js", "/"} {
 				res, body := fetch(t, s, "GET", path, "Accept-Encoding: "+accept)
 				got := res.Header
-				if body != want || got.Get("Content-Encoding") != strings.TrimPrefix(want, "plain") || got.Get("Content-Type") != "text/javascript" ||
+				if body != bodies[want] || got.Get("Content-Encoding") != strings.TrimPrefix(want, "plain") || got.Get("Content-Type") != "text/javascript" ||
 					strings.Join(got["Vary"], "|") != "Accept-Encoding" || (got.Get("Accept-Ranges") != "") != (want == "plain") {
 					t.Errorf("%q: got %q, %v", accept, body, got)
 				}
@@ -78,16 +86,19 @@ func TestPrecompressedChangesShowAtOnce(t *testing.T) {
 		change     func() error
 	}{
 		{"a directory", "plain", func() error { return os.Mkdir(in("app.js.zst"), 0o700) }},
-		{"added", "gzip", func() error { return os.WriteFile(in("app.js.gz"), []byte("gzip"), 0o600) }},
-		{"a better one", "br", func() error { return os.WriteFile(in("app.js.br"), []byte("br"), 0o600) }},
+		{"added", "gzip", func() error { return os.WriteFile(in("app.js.gz"), []byte(bodies["gzip"]), 0o600) }},
+		{"a better one", "br", func() error { return os.WriteFile(in("app.js.br"), []byte(bodies["br"]), 0o600) }},
 		{"removed", "gzip", func() error { return os.Remove(in("app.js.br")) }},
 		{"a link that leads out", "gzip", func() error { return os.Symlink(outside, in("app.js.br")) }},
-		{"stale", "plain", func() error { return os.Chtimes(in("app.js"), time.Time{}, time.Now().Add(time.Hour)) }},
+		{"older than the original", "gzip", func() error { return os.Chtimes(in("app.js"), time.Time{}, time.Now().Add(time.Hour)) }},
+		{"stale", "plain", func() error {
+			return os.WriteFile(in("app.js.gz"), []byte(precompress(compression.Gzip, "stale")), 0o600)
+		}},
 	} {
 		time.Sleep(10 * time.Millisecond) // a step of the clock for changes
 		check(t, step.change())
 		for range 3 {
-			if _, got := fetch(t, s, "GET", "/app.js", "Accept-Encoding: gzip, zstd, br"); got != step.want {
+			if _, got := fetch(t, s, "GET", "/app.js", "Accept-Encoding: gzip, zstd, br"); got != bodies[step.want] {
 				t.Errorf("%s: got %q, want %q", step.name, got, step.want)
 			}
 		}
