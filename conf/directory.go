@@ -179,12 +179,12 @@ func (l *loader) webPath(n, c *node, base string, besideFile bool) string {
 		l.errorf(c.pos, "S-10", "%s: <%s> %q is not a file path; write a path below the web root, or file:///absolute/path", l.service(n), c.name, shown(c.text))
 		return ""
 	case besideFile && isDotPath(c.text):
-		return filepath.Join(l.cfg.Dir, text)
+		return l.below(l.cfg.Dir, text)
 	case escapes(text):
 		l.errorf(c.pos, "S-10", "%s: <%s> %q leaves %s; write a path below it, or file:///absolute/path", l.service(n), c.name, shown(c.text), base)
 		return ""
 	}
-	return filepath.Join(base, text)
+	return l.below(base, text)
 }
 
 // escapes reports whether a relative path climbs above its start.

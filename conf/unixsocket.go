@@ -86,6 +86,8 @@ func socketPath(written, dir string) (socket, fault string) {
 	case unixsock.IsAbstract(socket):
 	case path.IsAbs(socket):
 		socket = path.Clean(socket)
+	case dir != "" && !filepath.IsAbs(dir):
+		return "", "the socket's path " + noWorkDir
 	default:
 		socket = filepath.Join(dir, socket)
 	}

@@ -137,6 +137,32 @@ func TestReloadFollowsTheLinkToTheWorkingDirectory(t *testing.T) {
 	}
 }
 
+func TestReloadOfARelativePathNeedsTheWorkingDirectory(t *testing.T) {
+	t.Parallel()
+	for name, program := range map[string]string{"in place": harness.Kzfast(t), "new process": "../current/kzfast"} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			d := newDeployment(t)
+			m := d.member
+			noError(t, os.Mkdir(d.path("work"), 0o700))
+			d.WriteConfig(m, echoAt("/1"))
+			d.Spec.Shell = fmt.Sprintf("cd work; exec %q -config ../%s.xml;", program, m.Name)
+			d.LaunchAgain(m)
+			m.WaitFor(harness.Started, 0, harness.Patience)
+			d.moveLink("2")
+			d.WriteConfig(m, echoAt("/2"))
+			noError(t, os.Remove(d.path("work")))
+			if out, err := m.Try("reload"); err == nil || !strings.Contains(out, "the working directory, which has been removed") {
+				t.Fatalf("%v: %s", err, out)
+			}
+			m.Connect(t, "/1")
+			noError(t, os.Mkdir(d.path("work"), 0o700))
+			m.Command("reload")
+			m.Connect(t, "/2")
+		})
+	}
+}
+
 func TestAdminSocketReturnsAfterACleaner(t *testing.T) {
 	t.Parallel()
 	parent, err := os.MkdirTemp(harness.Scratch, "admin-")

@@ -28,7 +28,7 @@ func (p *Plan) Files(dir string) error {
 			p.routes[i].Connect, strings.TrimSuffix(p.routes[i].Connect, "/"))
 	}
 	if dir, err = filepath.Abs(dir); err != nil {
-		return err
+		return fmt.Errorf("the working directory cannot be found (%w); name the files by an absolute path", err)
 	}
 	return p.setRoutes(append([]backEnd{{Name: "files", Type: "directory", Path: "/", Directory: dir}}, p.routes...))
 }
@@ -68,7 +68,9 @@ func (p *Plan) serves(path string) bool {
 
 // resolved returns the absolute form of path, with symbolic links resolved if the path exists.
 func resolved(path string) string {
-	path, _ = filepath.Abs(path) // This fails only without a working directory, in which case Files has failed.
+	if full, err := filepath.Abs(path); err == nil {
+		path = full
+	}
 	if target, err := filepath.EvalSymlinks(path); err == nil {
 		return target
 	}

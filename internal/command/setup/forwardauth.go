@@ -3,7 +3,6 @@ package setup
 import (
 	"errors"
 	"fmt"
-	"os"
 	"slices"
 	"strings"
 
@@ -28,11 +27,7 @@ func (p *Plan) SetForwardAuth(answer string) error {
 	if answer == "" {
 		return nil
 	}
-	dir, err := os.Getwd()
-	if err != nil {
-		return err
-	}
-	server, err := conf.ParseAuthServer(answer, dir)
+	server, err := conf.ParseAuthServer(answer, workDir())
 	if err == nil {
 		p.forwardAuth = &forwardAuth{server: server}
 	}

@@ -14,17 +14,22 @@ import (
 // like any other.
 const standIn = "socket.invalid:1"
 
+// workDir returns the working directory, or "." if it has been removed. Package conf then refuses a relative socket, and
+// takes any other URI.
+func workDir() string {
+	if dir, err := os.Getwd(); err == nil {
+		return dir
+	}
+	return "."
+}
+
 // parseSocketBackEnd is parseBackEnd for a URI that names a Unix socket. It makes the socket's path absolute.
 func parseSocketBackEnd(uri, route string) (backEnd, error) {
-	dir, err := os.Getwd()
-	if err != nil {
-		return backEnd{}, fmt.Errorf("%s: %w", uri, err)
-	}
 	scheme, rest, _ := strings.Cut(uri, "://")
 	if brokers[strings.ToLower(scheme)] != "" {
 		uri = "tcp://" + rest
 	}
-	u, err := conf.ParseBackend(uri, dir)
+	u, err := conf.ParseBackend(uri, workDir())
 	if err != nil {
 		return backEnd{}, err
 	}
