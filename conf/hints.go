@@ -56,3 +56,46 @@ func (l *loader) hintStrippedPath(n *node, s *Service) {
 		}
 	}
 }
+
+// hintHiddenSites finds a site for any host that a named host on the same port hides, because that host has accepts of
+// its own, but none for the site's path. It gives one hint for each port, and none if kz:host.fallback is written.
+func (l *loader) hintHiddenSites() {
+	if !l.cfg.Gateway.NoHostFallback || l.root.one("kz:gateway").one("kz:host.fallback") != nil {
+		return
+	}
+	type hostAt struct {
+		authority string
+		port      int
+	}
+	sites, named, pagePaths := make(map[int]*Accept), []*Accept(nil), make(map[hostAt][]string)
+	for s, a := range l.cfg.Accepts {
+		isHTTP := a.URI.Scheme == "http" || a.URI.Scheme == "https"
+		switch port := a.Bind.Port; {
+		case s.Tolerated != "" || s.Site != nil || a.URI.Raw() || a.Bind.Pipe != "":
+		case a.URI.Anywhere():
+			isSite := isHTTP && (s.Directory != nil || s.HTTPProxy != nil) && len(s.Balances) == 0
+			if isSite && (sites[port] == nil || len(a.URI.Path) < len(sites[port].URI.Path)) {
+				sites[port] = a
+			}
+		default:
+			if at := (hostAt{a.URI.Authority(), port}); isHTTP {
+				pagePaths[at] = append(pagePaths[at], a.URI.Path)
+			}
+			if len(s.Balances) == 0 && s.Type != ReverseType {
+				named = append(named, a)
+			}
+		}
+	}
+	for _, a := range named {
+		site := sites[a.Bind.Port]
+		covers := func(path string) bool { return strings.HasPrefix(site.URI.Path, path) }
+		if site == nil || !site.Bind.Any() && site.Bind.Host != a.Bind.Host || slices.ContainsFunc(pagePaths[hostAt{a.URI.Authority(), a.Bind.Port}], covers) {
+			continue
+		}
+		hidden := site.URI
+		hidden.Host, hidden.Port = a.URI.Host, a.URI.Port
+		l.hintf(site.Pos, "%s gets 404, although this accept is for any host, because %s at %s takes that host name; "+
+			"add <accept>%[1]s</accept> to this service, or set <kz:host.fallback> to on in <kz:gateway>, or to off to keep this", hidden, a.URI, a.Pos.from(site.Pos))
+		delete(sites, a.Bind.Port)
+	}
+}

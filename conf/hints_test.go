@@ -73,3 +73,33 @@ func TestStandbyGetsAHintUnlessThePolicyIsWritten(t *testing.T) {
 		}
 	}
 }
+
+func TestSiteThatANamedHostHidesGetsAHint(t *testing.T) {
+	site := func(accepts ...string) string {
+		return proxyTo("http.proxy", strings.Join(accepts, "</accept><accept>"), "", "http://b:2/")
+	}
+	other := func(kind, accept, more string) string {
+		return element("service", element("name", kind)+element("accept", accept)+element("type", kind)+more)
+	}
+	const anyHost, remedy = "http://0.0.0.0:8000/", "add <accept>http://chat.example.com:8000/</accept> to this service"
+	chat := other("echo", "ws://chat.example.com:8000/live", "")
+	fallback := func(value string) string { return element("kz:gateway", element("kz:host.fallback", value)) }
+	for name, tt := range map[string]struct {
+		body     string
+		isHidden bool
+	}{
+		"a WebSocket":            {site(anyHost) + chat, true},
+		"a page below the site":  {site(anyHost) + other("http.response", "http://chat.example.com:8000/robots.txt", ""), true},
+		"a site of its own":      {site(anyHost) + chat + other("http.response", "http://chat.example.com:8000/", ""), false},
+		"another port":           {site("http://0.0.0.0:8001/") + chat, false},
+		"the second accept":      {site(anyHost, "http://chat.example.com:8000/") + chat, false},
+		"fallback":               {fallback("on") + site(anyHost) + chat, false},
+		"deliberately":           {fallback("off") + site(anyHost) + chat, false},
+		"a refusal for the rest": {other("http.response", anyHost, "") + chat, false},
+	} {
+		hints := strings.Join(withVersion(t, "1.5", tt.body).Hints(), "\n")
+		if strings.Contains(hints, remedy) != tt.isHidden || !tt.isHidden && hints != "" {
+			t.Errorf("%s: got the hints %q, want one: %t", name, hints, tt.isHidden)
+		}
+	}
+}
