@@ -15,8 +15,9 @@ func (l *loader) resolveClientCAs(n *node, s *Service) {
 	if l.locate(file); *file == "" || s.Tolerated != "" || !verifyingClients.includes(s) {
 		return
 	}
+	s.clientCAsAt = l.acceptSettings(n).pos(clientCAOption)
 	if _, err := l.cfg.host.readStore(*file); err != nil {
-		l.errorf(l.acceptSettings(n).pos(clientCAOption), "T-2", "%s: <%s> %s cannot be read: %v; create it or correct the path", l.service(n), clientCAOption, *file, err)
+		l.errorf(s.clientCAsAt, "T-2", "%s: <%s> %s cannot be read: %v; create it or correct the path", l.service(n), clientCAOption, *file, err)
 	}
 }
 
@@ -30,12 +31,12 @@ func (s *Service) ClientCAFile(a *Accept) (file string, asks bool) {
 	return file, asks
 }
 
-// ClientCAs returns each file of kz:client.ca-file that is in use, with the position of its first accept.
+// ClientCAs returns each file of kz:client.ca-file that is in use, with the position of the first option that names it.
 func (c *Config) ClientCAs() (stores []*Store) {
 	seen := map[string]bool{"": true}
 	for s, a := range c.Accepts {
 		if file, _ := s.ClientCAFile(a); !seen[file] && s.Tolerated == "" {
-			seen[file], stores = true, append(stores, &Store{File: file, Present: true, Pos: a.Pos})
+			seen[file], stores = true, append(stores, &Store{File: file, Present: true, Pos: s.clientCAsAt})
 		}
 	}
 	return stores

@@ -130,7 +130,7 @@ func (l *loader) unknown(parent, c *node, b *block) {
 	switch known, meant := l.names(b.rows, c.kz()), l.misspelled(b, c.tag()); {
 	case c.kz() && resemblesDefaults(c.name):
 		l.errorf(c.pos, rule, "%selement <%s> is not known; %s", l.inService(parent), c.tag(), kindRemedy)
-	case c.kz() && homesOf(c.tag()) != "":
+	case c.kz() && homesOf(c.tag()) != "", c.space == l.root.space && homesOf(c.tag()) == "<service>":
 		l.errorf(c.pos, rule, "%selement <%s> is not known inside <%s>; move it to %s", l.inService(parent), c.tag(), parent.tag(), homesOf(c.tag()))
 	case c.kz() && known == "" && meant == "":
 		l.errorf(c.pos, rule, "%selement <%s> is not known inside <%s>, which takes no kz: elements; remove it", l.inService(parent), c.tag(), parent.tag())

@@ -99,3 +99,12 @@ func TestMistypedFallbackFileGetsAWarning(t *testing.T) {
 		}
 	}
 }
+
+func TestMisplacedRealmNameIsToldWhereToGo(t *testing.T) {
+	for _, parent := range []string{"properties", "accept-options", "authorization-constraint"} {
+		got := faultsOfService("<accept>ws://a/</accept><type>echo</type>" + element(parent, element("realm-name", "staff")))
+		if !strings.Contains(got, "<realm-name> is not known inside <"+parent+">; move it to <service>") {
+			t.Errorf("in <%s>: got %s", parent, got)
+		}
+	}
+}

@@ -45,7 +45,8 @@ type Service struct {
 	Properties
 	Responses Responses // its own; see also [Config.ResponseHeaders]
 
-	inCluster bool
+	inCluster   bool
+	clientCAsAt Pos // the position of kz:client.ca-file
 }
 
 // An Accept is one accept URI with the socket it is served on.

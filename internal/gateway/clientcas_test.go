@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/kzfast/kzfast/conf"
+	"github.com/kzfast/kzfast/internal/gateway/check"
 	"github.com/kzfast/kzfast/internal/testutil/freeport"
 	"github.com/kzfast/kzfast/internal/testutil/testkit"
 	"github.com/kzfast/kzfast/wsproto"
@@ -41,6 +42,16 @@ func insisting(own, id *testkit.Identity) *tls.Config {
 	c := trusting(own)
 	c.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return &id.Cert, nil }
 	return c
+}
+
+func TestJunkInTheClientCAFileIsReportedAtTheOption(t *testing.T) {
+	t.Parallel()
+	options := requiringCAs(t, &testkit.Identity{PEM: []byte("junk")})
+	security := "<security>" + store(t, "keystore", testkit.NewIdentity("127.0.0.1")) + "</security>"
+	file := writeConfig(t, security+echoAt("echo", "wss://127.0.0.1:8001/", "\n"+options))
+	if faults := check.Files([]string{file}, conf.Options{}, true); !strings.Contains(fmt.Sprint(faults), "member.xml:2:") {
+		t.Errorf("want an error in line 2, got %v", faults)
+	}
 }
 
 func TestBackendCAAdmitsNoClient(t *testing.T) {
