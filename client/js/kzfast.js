@@ -1874,7 +1874,8 @@ class Download {
     if (this.#key) headers.set('Kz-Proof', (what === 'cancel' && this.#cancelProof) || await sign(this.#key, counter, what));
     const url = hasServiceWorker() ? `${this.#url}&.kresume=${++this.#requests}` : this.#url; // its cache may ignore no-store and Vary
     const { send } = this.#o; // fetch takes no this
-    return send(url, { ...this.#init, headers, redirect: 'manual', ...init }); // a login page must not get the secret
+    const options = { ...this.#init, headers, redirect: 'manual', ...init }; // a login page must not get the secret
+    return this.#returns > 0 ? sendWithoutHttp2(send, url, options) : send(url, options);
   }
 
   /**
@@ -1906,6 +1907,30 @@ class Download {
       clearInterval(timer);
       over.abort();
     });
+  }
+}
+
+/**
+ * Node would put a request on the HTTP/2 connection that has gone silent, and keeps that for up to two minutes. So we ask
+ * its dispatcher for HTTP/1.1, which keeps the application's proxy and certificates. Other runtimes have no dispatcher.
+ * @param {typeof globalThis.fetch} send @param {string} url @param {any} init @returns {Promise<Response>}
+ */
+async function sendWithoutHttp2(send, url, init) {
+  const base = init.dispatcher ?? globalThis[Symbol.for('undici.globalDispatcher.2')];
+  if (!base || !url.startsWith('https:')) return send(url, init);
+  let isDispatched = false;
+  const dispatcher = {
+    dispatch(options, handler) {
+      isDispatched = true;
+      return base.dispatch({ ...options, allowH2: false }, handler);
+    },
+  };
+  if (init.dispatcher) return send(url, { ...init, dispatcher });
+  try {
+    return await send(new Request(url, /** @type {any} */ ({ dispatcher })), init); // a dispatcher that send adds overrides that of a Request
+  } catch (e) {
+    if (isDispatched || init.signal.aborted) throw e;
+    return send(url, init); // it may take no Request of this runtime
   }
 }
 

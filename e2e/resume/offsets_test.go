@@ -66,13 +66,14 @@ func (s *site) proxyTo(backend http.HandlerFunc, options ...string) {
 // A watchedTransport notes what passes below a [client.Transport].
 type watchedTransport struct {
 	http.Transport
-	hasAcked, hasDecoded atomic.Bool
+	hasAcked, hasDecoded, hasUsedHTTP2 atomic.Bool
 }
 
 func (w *watchedTransport) RoundTrip(req *http.Request) (*http.Response, error) {
 	res, err := w.Transport.RoundTrip(req)
 	if err == nil {
 		w.hasAcked.CompareAndSwap(false, res.StatusCode == http.StatusNoContent)
+		w.hasUsedHTTP2.CompareAndSwap(false, res.ProtoMajor == 2)
 		w.hasDecoded.CompareAndSwap(false, res.Uncompressed)
 	}
 	return res, err
@@ -80,9 +81,13 @@ func (w *watchedTransport) RoundTrip(req *http.Request) (*http.Response, error) 
 
 // records begins a stream. The result verifies the records up to a number, and reports whether there were so many.
 func (s *site) records(via http.RoundTripper) (readTo func(int) bool) {
+	return s.recordsAt("http://"+s.network.addr+"/", via)
+}
+
+func (s *site) recordsAt(url string, via http.RoundTripper) (readTo func(int) bool) {
 	ctx, cancel := context.WithTimeout(s.t.Context(), 4*harness.Patience)
 	s.t.Cleanup(cancel)
-	req, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://"+s.network.addr+"/", nil)
+	req, err := http.NewRequestWithContext(ctx, http.MethodPost, url, nil)
 	if err != nil {
 		s.t.Fatal(err)
 	}

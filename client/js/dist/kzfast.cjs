@@ -1796,7 +1796,8 @@ class Download {
     if (this.#key) headers.set("Kz-Proof", what === "cancel" && this.#cancelProof || await sign(this.#key, counter, what));
     const url = hasServiceWorker() ? `${this.#url}&.kresume=${++this.#requests}` : this.#url;
     const { send } = this.#o;
-    return send(url, { ...this.#init, headers, redirect: "manual", ...init });
+    const options = { ...this.#init, headers, redirect: "manual", ...init };
+    return this.#returns > 0 ? sendWithoutHttp2(send, url, options) : send(url, options);
   }
   /**
    * Waits for a response, but fails if for ms neither that nor a byte of the stream arrives. On a slow link it waits behind those.
@@ -1826,6 +1827,28 @@ class Download {
       clearInterval(timer);
       over.abort();
     });
+  }
+}
+async function sendWithoutHttp2(send, url, init) {
+  const base = init.dispatcher ?? globalThis[/* @__PURE__ */ Symbol.for("undici.globalDispatcher.2")];
+  if (!base || !url.startsWith("https:")) return send(url, init);
+  let isDispatched = false;
+  const dispatcher = {
+    dispatch(options, handler) {
+      isDispatched = true;
+      return base.dispatch({ ...options, allowH2: false }, handler);
+    }
+  };
+  if (init.dispatcher) return send(url, { ...init, dispatcher });
+  try {
+    return await send(new Request(
+      url,
+      /** @type {any} */
+      { dispatcher }
+    ), init);
+  } catch (e) {
+    if (isDispatched || init.signal.aborted) throw e;
+    return send(url, init);
   }
 }
 function backOff(failures, response, left) {

@@ -221,3 +221,39 @@ test('cancelling a compressed stream reaches the gateway', async (t) => {
   await cancel.called;
   assert.match(requests[1], /SECRET cancel$/);
 });
+
+// dispatching returns a dispatcher for Node's fetch that serves a stream with one return, and notes how each request may travel.
+function dispatching() {
+  const protocols = [];
+  const dispatch = ({ allowH2, headers }, handler) => {
+    protocols.push(allowH2 === false ? 'HTTP/1.1' : 'any');
+    const isReturn = new Headers(headers).get('Kz-Session') !== 'stream';
+    const session = isReturn ? '1' : STREAM['Kz-Session'];
+    const controller = { rawHeaders: ['Kz-Session', session].map((text) => Buffer.from(text)), abort() {}, pause() {}, resume() {} };
+    handler.onRequestStart(controller);
+    handler.onResponseStart(controller, 200, { 'kz-session': session }, 'OK');
+    handler.onResponseData(controller, Buffer.from(isReturn ? 'b' : 'a'));
+    if (isReturn) handler.onResponseEnd(controller, {});
+  };
+  return { dispatch, protocols };
+}
+
+const GLOBAL_DISPATCHER = Symbol.for('undici.globalDispatcher.2');
+
+for (const [name, { isGlobal, init = () => ({}), send = () => undefined }, want] of [
+  ['the global dispatcher', { isGlobal: true }, 'HTTP/1.1'],
+  ['the dispatcher of the request', { init: (dispatcher) => ({ dispatcher }) }, 'HTTP/1.1'],
+  ['the default dispatcher of a custom fetch', { send: (dispatcher) => (input, init) => globalThis.fetch(input, { dispatcher, ...init }) }, 'any'],
+  ['a custom fetch that takes no Request', { isGlobal: true, send: () => (url, init) => globalThis.fetch(new URL(url), init) }, 'any'],
+]) {
+  test(`a return over TLS keeps to ${name}, with the protocol ${want}`, async (t) => {
+    const dispatcher = dispatching();
+    const unused = { dispatch: () => assert.fail('the request has bypassed its dispatcher') };
+    new Headers(); // loads the runtime's fetch, which sets the global dispatcher
+    const original = globalThis[GLOBAL_DISPATCHER];
+    globalThis[GLOBAL_DISPATCHER] = isGlobal ? dispatcher : unused;
+    t.after(() => { globalThis[GLOBAL_DISPATCHER] = original; });
+    const response = await createFetch({ silence: 50, fetch: send(dispatcher) })('https://127.0.0.1/', init(dispatcher));
+    assert.deepEqual([await response.text(), dispatcher.protocols], ['ab', ['any', want]]);
+  });
+}
