@@ -4,10 +4,7 @@ go 1.27.0
 
 toolchain go1.27.5
 
-// On macOS, the keychain's CAs stay trusted when SSL_CERT_FILE or SSL_CERT_DIR is set, as in earlier releases.
-godebug x509sslcertoverrideplatform=0
-
-// TLS prefers X25519 to P-384, as in earlier releases. P-384 costs six times as much, and a round trip where a backend lacks it.
+// Tests and the simulation prefer X25519, as the program does. The program's own settings are in cmd/kzfast/godebug.go.
 godebug tlsdemote256ecc=0
 
 require (
