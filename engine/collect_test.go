@@ -49,7 +49,7 @@ func TestTLSKeepsClientCertificate(t *testing.T) {
 			if !ok {
 				t.Error("cannot be kept")
 			}
-			c.Write([]byte(k.TLS.open().ConnectionState().VerifiedChains[0][0].DNSNames[0]))
+			c.Write([]byte(k.TLS.open(nil).ConnectionState().VerifiedChains[0][0].DNSNames[0]))
 		}}
 	}))
 	client := tls.Client(dial(t, ln.Addr()), &tls.Config{RootCAs: pool, ServerName: "localhost", Certificates: []tls.Certificate{cert}})

@@ -59,7 +59,7 @@ func rebuiltEcho(t *testing.T) func(*TLS) Handler {
 				return
 			}
 			c.Loop().dropKeys(c)
-			c.records = k.TLS.open().records
+			c.records = k.TLS.open(nil).records
 			c.Write(p)
 		}}
 	}
