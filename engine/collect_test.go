@@ -4,6 +4,7 @@ package engine
 
 import (
 	"crypto/tls"
+	"crypto/x509"
 	"testing"
 )
 
@@ -49,7 +50,11 @@ func TestTLSKeepsClientCertificate(t *testing.T) {
 			if !ok {
 				t.Error("cannot be kept")
 			}
-			c.Write([]byte(k.TLS.open(nil).ConnectionState().VerifiedChains[0][0].DNSNames[0]))
+			chain, err := x509.ParseCertificates(k.TLS.Chain)
+			if err != nil {
+				t.Error(err)
+			}
+			c.Write([]byte(k.TLS.open(chain).ConnectionState().VerifiedChains[0][0].DNSNames[0]))
 		}}
 	}))
 	client := tls.Client(dial(t, ln.Addr()), &tls.Config{RootCAs: pool, ServerName: "localhost", Certificates: []tls.Certificate{cert}})
