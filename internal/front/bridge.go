@@ -131,25 +131,24 @@ func (b *bridge) startCloseClock() {
 }
 
 // cutOffClient discards everything that a WebSocket client sends from now on, and sends the server a Close frame in
-// the client's name. The server gets a FIN instead if a frame is half forwarded, or if it would mistake code 1000 for
-// the client's confirmation that all messages have arrived.
-func (b *bridge) cutOffClient(code wsproto.Code, reason string) {
+// the client's name, or a FIN if a frame is half forwarded. It returns the code for the client. One of the two peers
+// always gets a [session.RemovalCode]: the server, unless it has been sent the client's own Close frame.
+func (b *bridge) cutOffClient(code wsproto.Code, reason string) wsproto.Code {
 	server, open := b.server.Conn.(session.Transport)
 	if b.frames.state == passOpaque || b.frames.isCutOff || !open {
-		return
-	}
-	wouldConfirm := code == wsproto.CodeNormal && b.frames.cursor.SawClose() && !b.sentToClient.IsEmpty()
-	if wouldConfirm {
-		b.reportFailure(session.BackendSide)
+		return code
 	}
 	b.frames.isCutOff = true
 	b.conn.Resume() // Keep reading, because the client's Close frame follows the discarded data.
 	switch at := b.clientFrames; {
-	case at == nil || !at.AtBoundary() || wouldConfirm:
+	case at == nil || !at.AtBoundary():
 		server.CloseWrite()
-	case !at.SawClose():
-		server.Send(wsproto.AppendMaskedClose(nil, code, []byte(reason), b.entry.Worker().Mask()))
+	case at.SawClose():
+		return session.RemovalCode(code)
+	default:
+		server.Send(wsproto.AppendMaskedClose(nil, session.RemovalCode(code), []byte(reason), b.entry.Worker().Mask()))
 	}
+	return code
 }
 
 // clientTimeout handles the timer of the client's connection. A closing WebSocket waits for the client's Close frame,

@@ -119,7 +119,18 @@ func TestBridgeReportsItsTimeoutsAsFailures(t *testing.T) {
 func TestKickDoesNotAnswerTheServer(t *testing.T) {
 	b, _, _, server := newBridgedPeers(new(session.Route))
 	server.send(wsproto.OpBinary, wsproto.OpClose)
-	if got := server.warningBy(func() { b.cutOffClient(wsproto.CodeNormal, "") }); got != "pong" || !server.SaidAll {
-		t.Errorf("got %q, half-closed %v; want a pong and a FIN", got, server.SaidAll)
+	code := b.cutOffClient(wsproto.CodeNormal, "")
+	var sent wsproto.Cursor
+	sent.Skip(server.Out.Bytes())
+	if frame := server.Out.Bytes(); !sent.SawClose() || frame[7]^frame[3] != byte(wsproto.CodeGoingAway&0xff) || code != wsproto.CodeNormal {
+		t.Errorf("the server got % x and the client %v, want 1001 and 1000", frame, code)
+	}
+}
+
+func TestKickDoesNotAnswerTheClient(t *testing.T) {
+	b, _, client, _ := newBridgedPeers(new(session.Route))
+	client.send(wsproto.OpClose)
+	if code := b.cutOffClient(wsproto.CodeNormal, ""); code != wsproto.CodeGoingAway {
+		t.Errorf("the client gets %v, want 1001: its server has the client's own Close frame", code)
 	}
 }

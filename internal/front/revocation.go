@@ -110,8 +110,7 @@ func RevokeWithGrace(c session.Session, why session.End, code wsproto.Code, reas
 func (rc *requestContext) Revoke(code wsproto.Code, reason string) {
 	hasReachedBackend := rc.status == 0 && !rc.wantsUpgrade && !rc.IsWaiting()
 	if rc.status != 0 || hasReachedBackend {
-		rc.cutOffClient(code, reason)
-		rc.Close(code, reason)
+		rc.Close(rc.cutOffClient(code, reason), reason)
 		return
 	}
 	x, d := rc.x, rc.delivery
@@ -121,6 +120,5 @@ func (rc *requestContext) Revoke(code wsproto.Code, reason string) {
 
 // Revoke closes the connection of a client that is no longer authorized, and forwards no more of its input.
 func (y *relay) Revoke(code wsproto.Code, reason string) {
-	y.cutOffClient(code, reason)
-	y.Close(code, reason)
+	y.Close(y.cutOffClient(code, reason), reason)
 }

@@ -113,6 +113,9 @@ func (c *CloseClock) Start(w *Worker, p *ClosingPeer) {
 	}
 	if c.wasAwaited && p.Sent.IsEmpty() {
 		c.interval = min(c.interval, earlyAnswerTime)
+		if awaiter := p.awaiter(); awaiter != nil && p.IsInMessage { // Another gateway would answer before our first check.
+			awaiter.StillClosing(p.Channel)
+		}
 	}
 }
 

@@ -136,8 +136,15 @@ func (w *Worker) Kill(c Session, code wsproto.Code) {
 	Revoke(c, ByOperator, code, KickReason)
 }
 
-// IsKicked reports whether c is being closed at an operator's request.
-func IsKicked(c Session) bool { return c.entry().end == ByOperator }
+// RemovalCode returns the close code for a peer that must not take the removal of a client for a regular end, because
+// messages may have been dropped: code if that tells of a failure, and otherwise 1001.
+func RemovalCode(code wsproto.Code) wsproto.Code {
+	const firstApplicationCode = 3000
+	if code == wsproto.CodeNormal || code == wsproto.CodeNoStatus || code >= firstApplicationCode {
+		return wsproto.CodeGoingAway
+	}
+	return code
+}
 
 // IsDrained reports whether the gateway is closing c to shed clients, as in a graceful shutdown.
 func IsDrained(c Session) bool { return c.entry().end == ByDrain }

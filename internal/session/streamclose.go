@@ -19,15 +19,16 @@ const (
 	replyTime = 45 * time.Second
 	// shutdownReplyTime is how long a shutdown waits for a closing TCP backend to read the last data sent to it.
 	shutdownReplyTime = 15 * time.Second
-	// backlogTime is how long the answer to a client's Close frame is delayed to deliver pending data from its TCP
-	// backend. It is short, because a slow client might never catch up with a backend that keeps sending.
-	backlogTime = 2 * time.Second
+	// feedTime is how long the answer to a Close frame waits for a TCP peer that keeps sending. It is short, because a
+	// feed may never end.
+	feedTime = 2 * time.Second
 )
 
 // A streamClosing is the state of a [Stream] after CloseWrite. A snapshot stores its exported fields.
 type streamClosing struct {
 	Discards  bool // The other side has gone, so the peer's bytes are read and discarded.
 	HasAll    bool // The peer's host has acknowledged all that was sent to it.
+	HoldsFIN  bool // Our FIN waits for the end of the peer's backlog; see [Stream.CloseAfterBacklog].
 	clock     CloseClock
 	interval  time.Duration // interval is the time until the next check.
 	readAt    uint32        // readAt is the tick of the latest read, or of CloseWrite if there was none since.
@@ -75,10 +76,27 @@ func (s *Stream) beginClosing() {
 	if !hasAll && s.Side() == BackendSide {
 		s.t.Receipts().Request()
 	}
+	(&streamClosing{HasAll: hasAll}).start(s)
+}
+
+// CloseAfterBacklog is CloseWrite for a backend that is paused, and so may be a feed with which its client never catches
+// up. The FIN waits until the pause is over. If that takes longer than feedTime, the client is answered, and the backend
+// ends with a reset: it would take a FIN for a sign that its bytes have arrived. A backend that is still receiving its
+// input is no feed, and gets its FIN at once.
+func (s *Stream) CloseAfterBacklog() {
+	if s.State != StateOpen || s.IsUndelivered() {
+		s.CloseWrite(wsproto.CodeNormal, "")
+		return
+	}
+	(&streamClosing{HasAll: true, HoldsFIN: true}).start(s)
+}
+
+func (c *streamClosing) start(s *Stream) {
 	s.Ends(ByServer)
 	s.SaveClientAddr()
-	s.State, s.closing = StateClosing, &streamClosing{HasAll: hasAll, interval: Tick, readAt: s.Worker().Ticks(), wasPaused: s.isPaused()}
-	s.closing.clock.Start(s.Worker(), s.closing.peer(s))
+	s.State, s.closing = StateClosing, c
+	c.interval, c.readAt, c.wasPaused = Tick, s.Worker().Ticks(), s.isPaused()
+	c.clock.Start(s.Worker(), c.peer(s))
 	s.t.SetTimeout(Tick)
 }
 
@@ -88,7 +106,7 @@ func (s *Stream) beginClosing() {
 func (s *Stream) Close(code wsproto.Code, _ string) {
 	isBackend := s.Side() == BackendSide
 	switch {
-	case code == wsproto.CodeAbnormal && !s.IsDatagrams():
+	case code == wsproto.CodeAbnormal && !s.IsDatagrams(), s.closing.owesReset() && !mayBeWorking(s):
 		reset(s)
 	case isBackend && s.Out.Volume().Bytes == 0: // The backend may never close, and a reset destroys no data.
 		s.t.CloseFast()
@@ -192,16 +210,23 @@ func (s *Stream) EOF() {
 func (s *Stream) end(code wsproto.Code, cause error) {
 	s.cause = cause
 	s.finish(code)
-	if code == wsproto.CodeAbnormal {
+	if code == wsproto.CodeAbnormal || s.closing.owesReset() && s.closing.Discards {
 		s.t.CloseWithReset()
 	}
 	s.t.Close()
 }
 
+// owesReset reports whether the peer has got no FIN, so that a reset can still tell it of dropped bytes. c may be nil.
+func (c *streamClosing) owesReset() bool { return c != nil && c.HoldsFIN }
+
 // noteRead records the time of a read on the closing stream s. It reports false if the bytes are to be discarded.
 func (c *streamClosing) noteRead(s *Stream) bool {
 	c.readAt = s.Worker().Ticks()
-	if c.Discards && c.clock.bytesSinceStart(c.peer(s)) > MaxDiscarded {
+	switch {
+	case !c.Discards || c.clock.bytesSinceStart(c.peer(s)) <= MaxDiscarded:
+	case c.HoldsFIN:
+		reset(s)
+	default:
 		s.t.Close() // A closed transport discards further input at a limited rate.
 	}
 	return !c.Discards
@@ -236,22 +261,39 @@ func (c *streamClosing) check(s *Stream) {
 	case s.t.HasEOF():
 		s.end(wsproto.CodeNormal, io.EOF)
 		return
-	case peer.IsPaused && since(s.Worker(), c.clock.began) < backlogTime: // The peer's own backlog is delivered first.
-	case peer.IsAwaited():
+	case c.HoldsFIN && !c.Discards && !peer.IsPaused:
+		c.HoldsFIN = !s.HalfClose()
+	}
+	hasExpired := c.clock.Check(s.Worker(), peer)
+	if c.HasAll && peer.IsAwaited() && c.hasWaitedForFIN(s.Worker()) {
+		if c.HoldsFIN {
+			s.MarkIncomplete()
+		}
 		peer.Pair.AnswerCloseFor(s)
 	}
-	peer = c.peer(s)
-	hasExpired := c.clock.Check(s.Worker(), peer)
-	switch {
+	switch peer = c.peer(s); {
 	case !hasExpired, c.hasReplyTime(s, peer):
 		c.wasPaused, c.interval = s.isPaused(), min(max(2*c.interval, Tick), earlyAnswerTime)
 		s.t.SetTimeout(c.interval)
 	case peer.Side == ClientSide:
 		s.MarkIncomplete()
 		s.end(wsproto.CodeAbnormal, os.ErrDeadlineExceeded)
+	case c.HoldsFIN:
+		reset(s)
 	default:
 		s.t.CloseFast()
 	}
+}
+
+// hasWaitedForFIN reports whether the other side's close is to be answered although the peer has sent no FIN, which some
+// never do. The peer's bytes are delivered until it has been silent for earlyAnswerTime, or has sent for feedTime. Time
+// in which the gateway has held it up does not count once our FIN is out, since the peer may have finished by then.
+func (c *streamClosing) hasWaitedForFIN(w *Worker) bool {
+	if c.HoldsFIN {
+		return since(w, c.clock.began) >= feedTime
+	}
+	free := since(w, c.clock.held)
+	return min(free, since(w, c.readAt)) >= earlyAnswerTime || free >= feedTime
 }
 
 // hasReplyTime reports whether to keep a closing backend connection open for further replies. The limit, replyTime,

@@ -84,18 +84,17 @@ func (t *teardown) reportFailure(frame closeFrame) {
 	}
 }
 
-// markForced returns the Close frame to send to the backend after the client has closed with frame. If the gateway
-// forced the client out, 1000 becomes 1001 or gains a reason. A backend that is closing at the same moment would
-// mistake a plain 1000 for a confirmation of delivery.
+// markForced returns the Close frame to send to the backend after the client has closed with frame. If the gateway has
+// forced the client out, the backend gets 1001 in place of a regular end, which would hide that messages were dropped.
+// For the same reason, the TCP backend of a removed client is reset.
 func (t *teardown) markForced(client session.Channel, frame closeFrame) closeFrame {
-	isDrained := session.IsDrained(client) && t.up.state == open
-	isRemovedInBacklog := t.up.state == failed && t.p.backendPaused && frame.reason != session.KickReason
-	isForced := isDrained || isRemovedInBacklog
+	isRemoved := t.up.state == failed && session.RemovalCode(frame.code) != frame.code
+	isDrained := session.IsDrained(client) && t.up.state == open && t.down.state == open
 	switch {
-	case frame.code == wsproto.CodeNormal && isForced && t.down.state == open:
+	case isRemoved && isBytes(t.p.backend) && t.stream == nil && streamOf(client) == nil:
+		return resetFrame
+	case isRemoved, isDrained && frame.code == wsproto.CodeNormal:
 		frame.code = wsproto.CodeGoingAway
-	case frame == normalFrame && session.IsKicked(client) && client.IsIncomplete():
-		frame.reason = session.KickReason // The client did not echo the reason, but a gateway behind this one needs it.
 	}
 	return frame
 }

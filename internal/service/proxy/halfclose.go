@@ -159,8 +159,8 @@ func isHalfClosed(p *pair, backend session.Dialed) bool {
 }
 
 // isUploadCut reports whether a client with messages, which has ended with frame, may have had more for its TCP backend:
-// it has disconnected in the middle of a message, or one of our timeouts has ended it. A FIN would make the truncated
-// stream look complete.
+// it has disconnected in the middle of a message, its connection has failed, or one of our timeouts has ended it. A FIN
+// would make the truncated stream look complete.
 func (t *teardown) isUploadCut(client session.Channel, frame closeFrame) bool {
 	backend, ws := t.p.backend, websocket.Of(client)
 	switch {
@@ -171,5 +171,7 @@ func (t *teardown) isUploadCut(client session.Channel, frame closeFrame) bool {
 	case t.down.state == ending:
 		return frame.code == wsproto.CodeAbnormal && (ws == nil || !ws.HasReceivedAll())
 	}
-	return t.up.state == open && session.HasTimedOut(client) && !session.WasSentNothing(backend)
+	conn := client.Connection()
+	isLost := frame.code == wsproto.CodeAbnormal && (conn == nil || !conn.HasEOF())
+	return t.up.state == open && (isLost || session.HasTimedOut(client)) && !session.WasSentNothing(backend)
 }

@@ -281,7 +281,7 @@ func TestClientEnds(t *testing.T) {
 	r := newRig(t, Options{})
 	c, far := r.joined()
 	c.text("last words")
-	c.ends(wsproto.CodeAbnormal)
+	c.ends(wsproto.CodeNoStatus)
 	if !far.SaidAll || far.Aborted || far.Text() != "last words" {
 		t.Errorf("back end heard %q, closed %v, aborted %v; want an orderly end", far.Text(), far.Closed, far.Aborted)
 	}

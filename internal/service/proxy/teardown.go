@@ -161,7 +161,7 @@ func (t *teardown) forwardClientClose(code wsproto.Code, reason []byte) bool {
 		if t.stream.fin.isSent { // Both directions have ended.
 			return false
 		}
-	case p.isConnected() && !owesAnswer(p.backend, p.client):
+	case p.isConnected() && !owesAnswer(p.backend):
 		if isBytes(p.client) { // The outer gateway of a tunnel may be waiting for a delivery receipt.
 			p.client.Confirm("")
 		}
@@ -181,14 +181,12 @@ func (t *teardown) needsBackendForClose() bool {
 	return t.p.isConnected() || t.p.early != nil || isDialingStream
 }
 
-// owesAnswer reports whether the answer to the client's close has to wait for the backend. A TCP backend has no Close
-// frame, so it is waited for only while bytes are undelivered in either direction.
-func owesAnswer(backend, client session.Channel) bool {
+// owesAnswer reports whether the answer to the client's close has to wait for the backend. A TCP backend answers with its
+// FIN, and may reply before that.
+func owesAnswer(backend session.Channel) bool {
 	switch backend.Kind() {
 	case session.KindDatagrams:
 		return false
-	case session.KindBytes:
-		return streamOf(backend).IsUndelivered() || client.HasBacklog()
 	case session.KindEmulated:
 		return !session.WasSentNothing(backend)
 	}
@@ -218,13 +216,19 @@ func (t *teardown) onConnected() {
 // closeBackend forwards the client's close to the connected backend.
 func (t *teardown) closeBackend() {
 	p, frame := t.p, t.up.frame
-	if isBytes(p.backend) && frame != resetFrame { // A TCP backend gets a FIN even if its WebSocket client was lost.
+	switch {
+	case !isBytes(p.backend) || frame == resetFrame:
+	case frame.reason == session.KickReason && t.stream == nil: // A relaying member has removed the client.
+		frame = resetFrame
+	default: // A TCP backend gets a FIN even if its WebSocket client has sent no Close frame.
 		frame.code = wsproto.CodeNormal
 	}
 	switch code := cmp.Or(frame.code, wsproto.CodeNormal); {
 	case p.client == nil:
 		p.backend.Close(code, frame.reason)
 	case t.stream.sendClientFIN():
+	case isBytes(p.backend) && p.backendPaused && !t.stream.readsAfterClose() && frame != resetFrame:
+		streamOf(p.backend).CloseAfterBacklog()
 	case !p.passesFINs(p.backend):
 		p.backend.CloseWrite(code, frame.reason)
 	case !streamOf(p.backend).HalfClose():
@@ -239,6 +243,9 @@ func (t *teardown) closeBackend() {
 func (t *teardown) forwardBackendClose(code wsproto.Code, reason []byte) bool {
 	p := t.p
 	if !p.backend.Kind().HasControlFrames() {
+		if isBytes(p.backend) && t.up.state == failed && t.stream == nil { // Its bytes since the client's removal were dropped.
+			p.backend.Close(resetFrame.code, resetFrame.reason)
+		}
 		return isBytes(p.backend) && !p.isCutOff() && p.forwardBackendFIN()
 	}
 	p.recordEnd(code, nil)

@@ -235,7 +235,8 @@ func TestFailureOfABackendPassesASecondGateway(t *testing.T) {
 
 // A resumable client, or one that reads slowly, stays for a while after its confirmation.
 func TestBackendOfAConfirmedClientSurvivesAnUpgrade(t *testing.T) {
-	r := newRig(t, Options{})
+	o := Options{Targets: []Target{{URI: "tcp://backend:1", Addrs: addrs(backEnd)}}}
+	r := newRig(t, o)
 	c, far := r.joined()
 	p := c.recv.(*pair)
 	c.text("first")
@@ -243,7 +244,7 @@ func TestBackendOfAConfirmedClientSurvivesAnUpgrade(t *testing.T) {
 	p.teardown().up = direction{ending, closeFrame{code: wsproto.CodeNormal}}
 	p.teardown().closeBackend()
 	r.lookFor(time.Second, far)
-	_, pass := r.reload(Options{}, c)
+	_, pass := r.reload(o, c)
 	if len(pass.Conns) != 1 {
 		t.Fatal("the backend has lost its connection")
 	}

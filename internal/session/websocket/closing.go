@@ -144,7 +144,7 @@ func (s *Conn) Close(code wsproto.Code, reason string) {
 // follow.
 func (s *Conn) Revoke(code wsproto.Code, reason string) {
 	session.DiscardBuffered(s.recv)
-	if s.AwaitsAnswer() && s.In.Messages > 0 { // The client's messages may not have arrived, so its close must not be confirmed with 1000.
+	if s.AwaitsAnswer() && (s.In.Messages > 0 || s.recv.Pair() != nil) { // Messages may be lost, so the close must not be confirmed with 1000.
 		s.MarkIncomplete()
 	}
 	// A Close frame with KickReason comes from a relaying member, not from the client.
