@@ -39,16 +39,20 @@ func (v verdict) String() string {
 // isSuccess reports whether an application takes v for the regular end of its session.
 func (v verdict) isSuccess() bool { return v == normal || v == orderly || v == ownCode }
 
+// isRegular is like isSuccess, but also accepts an answer with another code of the application.
+func (v verdict) isRegular() bool { return v.isSuccess() || v == otherCode }
+
 // isFailure reports whether v tells of a lost connection, a lost backend or a violation.
 func (v verdict) isFailure() bool { return v > goingAway && v < ownCode && v != orderly }
 
 // An account is what one end has done and seen. Times count from the start of the traffic, and zero means never.
 type account struct {
-	sends     []send
-	handled   int // bytes
-	handledAt time.Duration
-	pongs     int
-	wasHeldUp bool // a write had to wait before it failed, so a part of that message was under way
+	sends      []send
+	handled    int // bytes
+	handledAt  time.Duration
+	pongs      int
+	wasHeldUp  bool // a write had to wait before it failed, so a part of that message was under way
+	wasRefused bool // its socket has refused a write, as after a reset
 
 	blockedUntil         time.Duration // the end of the latest write that had to wait; the horizon during a write
 	isHandoverUnanswered bool          // its connection ended without an answer to the Close frame of its restart

@@ -7,6 +7,7 @@
 //	subject   client ◀─▶ front gateway (◀─▶ back) ◀─▶ backend
 //
 // The control uses the backend's carrier at both ends. Each end keeps an account of what it sent, handled and was told, and
-// the oracle compares the accounts of the two runs. A difference is a finding unless the manual promises it: exceptions.go
-// quotes each such promise. The gateways' timers keep their defaults.
+// the oracle compares the accounts of the two runs. A difference is a finding unless one of the rules in exceptions.go
+// allows it. None of them allows a loss with a success at both ends; see silentlosses.go. The gateways' timers keep their
+// defaults.
 package sessions

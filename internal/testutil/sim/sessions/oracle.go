@@ -63,14 +63,14 @@ var rules = []rule{
 	{noPong, (*end).checkPongs},
 }
 
-// judge adds a finding for each difference that no exception covers.
+// judge adds a finding for each difference that no exception covers, and for each silent loss.
 func judge(o *scenario.Outcome, c *comparison) {
 	for _, e := range c.ends() {
 		for _, r := range rules {
 			e.apply(o, r)
 		}
 		e.checkPromises(o)
-		e.countSilentLoss(o)
+		e.checkSilentLoss(o)
 	}
 	c.checkStop(o)
 	c.checkStream(o)
@@ -83,7 +83,7 @@ func (e *end) apply(o *scenario.Outcome, r rule) {
 		return
 	}
 	if x := e.exceptionFor(r.name); x != nil {
-		o.Excuse(x.name())
+		o.Excuse(x.name)
 		return
 	}
 	o.Failf(e.symptom(r.name), "the %s %s; it %v; directly, it %v", e.script.name, detail, e.account, e.direct)
@@ -137,7 +137,8 @@ func (e *end) checkFailure() string {
 	if e.other.carrier == "tcp" && e.other.script.manner == "half-closes" { // which is how that carrier closes
 		return ""
 	}
-	if e.other.carrier == "events" && e.sent() == 0 { // that carrier has no close, so only lost events make its end a failure
+	hasEvent := e.sent() > 0 && (e.script.dialect.stallsAt == 0 || e.other.faultAt >= e.sends[0].at+stallTime)
+	if e.other.carrier == "events" && !hasEvent { // that carrier has no close, so only lost events make its end a failure
 		return ""
 	}
 	return "was not told of the other end's failure"

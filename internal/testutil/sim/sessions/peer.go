@@ -3,6 +3,8 @@
 package sessions
 
 import (
+	"errors"
+	"syscall"
 	"time"
 
 	"github.com/kzfast/kzfast/internal/testutil/sim/world"
@@ -140,6 +142,7 @@ func (p *peer) send() bool {
 	err := p.write(p.stream[from : from+size])
 	if err != nil {
 		p.wasHeldUp = p.stage.now() > p.sends[len(p.sends)-1].at
+		p.wasRefused = errors.Is(err, syscall.EPIPE) || errors.Is(err, syscall.ECONNRESET)
 		p.sends, p.isEnding = p.sends[:len(p.sends)-1], true
 		p.stage.Notef("a write failed after %d bytes: %v", from, err)
 		if p.manner == "only-writes" {
