@@ -55,6 +55,18 @@ func TestLingerWaitsForASlowReader(t *testing.T) {
 	}
 }
 
+// The side that has half-closed awaits more, and would take a FIN for the end of it.
+func TestLingerTimeoutResetsAnUnframedStream(t *testing.T) {
+	for _, framed := range []bool{false, true} {
+		a, b, ends := spliced()
+		ends[0].Framed = framed
+		a.Handler.EOF()
+		if b.Handler.Timeout(); a.Resets == framed || b.Resets {
+			t.Errorf("framed %v: reset %v and %v", framed, a.Resets, b.Resets)
+		}
+	}
+}
+
 func TestFailureIsPassedOn(t *testing.T) {
 	for _, c := range []struct {
 		err           error

@@ -73,17 +73,17 @@ func (u *upload) cancelIfGone(ctx context.Context, cancel func(), halfClosed <-c
 }
 
 // await blocks until done signals that the request body has been forwarded, or until the upload stalls.
-func (u *upload) await(done <-chan struct{}) {
+func (u *upload) await(done <-chan struct{}) (hasStalled bool) {
 	for {
 		select {
 		case <-done:
-			return
+			return false
 		case <-time.After(uploadPollInterval):
 		}
 		reading, idle := u.reading.Load(), u.idle()
 		clientHasPaused := reading && idle > uploadPause
 		if idle > responseIdleTimeout || clientHasPaused {
-			return
+			return true
 		}
 	}
 }
@@ -143,8 +143,10 @@ func (x *tcpExchange) run(ctx context.Context, w io.Writer, body *upload, halfCl
 	uploaded := make(chan struct{})
 	go x.send(ctx, body, uploaded, halfClosed) // The goroutine ends with the request.
 	_, err := io.Copy(w, x)
-	if err == nil {
-		body.await(uploaded)
+	if err == nil && body.await(uploaded) {
+		if c, ok := x.backend.(interface{ CloseWithReset() }); ok { // A FIN would make the upload look complete.
+			c.CloseWithReset()
+		}
 	}
 	return err
 }

@@ -175,6 +175,11 @@ func (c *blockingConn) CloseWrite() error {
 	return nil
 }
 
+// CloseWithReset ends the connection with a reset behind the data that was written. The caller must still call Close.
+func (c *blockingConn) CloseWithReset() {
+	c.loop.Post(func() { c.t.CloseWithReset() })
+}
+
 // closeIfDone closes the transport once both directions have been shut down. Data that was already received can still
 // be read. It must run on the event loop.
 func (c *blockingConn) closeIfDone() {
