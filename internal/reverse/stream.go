@@ -222,6 +222,9 @@ func (s *stream) Request()          { s.send(typeReceiptRequest, nil) }
 func (s *stream) IsRequested() bool { return s.wantsReceipt }
 func (s *stream) Confirm()          { s.send(typeReceipt, nil) }
 
+// IsPeerClosed implements [transport.Receipts].
+func (s *stream) IsPeerClosed() bool { return s.peerClosed }
+
 // IsPending implements [transport.Receipts].
 func (s *stream) IsPending() bool {
 	s.owesReceipt = s.owesReceipt && !s.link.lacksReceipts

@@ -15,12 +15,15 @@ type Receipts interface {
 	// IsPending reports whether a receipt was offered and has not arrived. If the stream has ended without one, the
 	// call fails the transport.
 	IsPending() bool
+	// IsPeerClosed reports whether the other gateway has closed the stream in both directions.
+	IsPeerClosed() bool
 }
 
 type noReceipts struct{}
 
-func (noReceipts) Offer()            {}
-func (noReceipts) Request()          {}
-func (noReceipts) IsRequested() bool { return false }
-func (noReceipts) Confirm()          {}
-func (noReceipts) IsPending() bool   { return false }
+func (noReceipts) Offer()             {}
+func (noReceipts) Request()           {}
+func (noReceipts) IsRequested() bool  { return false }
+func (noReceipts) Confirm()           {}
+func (noReceipts) IsPending() bool    { return false }
+func (noReceipts) IsPeerClosed() bool { return false }

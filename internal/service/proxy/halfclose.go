@@ -18,7 +18,7 @@ const (
 	// closed for good, which shows only when a keepalive probe fails.
 	halfCloseInterval = 30 * time.Second
 	// halfClosedIdleTimeout is how long a half-closed stream may be silent. It is the last resort for peers that no
-	// probe reaches, such as those behind a Unix socket or a tunnel.
+	// probe reaches, such as those behind a Unix socket.
 	halfClosedIdleTimeout = time.Hour
 )
 
@@ -118,13 +118,13 @@ func (p *pair) Timeout(backend *session.Stream) {
 	case client == nil:
 	case p.awaitsReset():
 		p.checkReset(client, backend)
-	case p.hasClientClosed() && client.WasReset():
+	case p.hasClientClosed() && session.HasPeerGone(client):
 		client.Abort()
 		backend.Cut(true)
 	case !backend.HasEOF():
 		p.watchHalfClosedClient()
 	case p.isCutOff():
-	case backend.WasReset():
+	case session.HasPeerGone(backend):
 		backend.Abort()
 	case p.end.stream.checkSilence():
 		p.end.stream.endBoth(normalFrame)

@@ -160,6 +160,39 @@ func (s *byteStream) watchWrite() {
 	}
 }
 
+// holdClose passes on the outer gateway's Close frame after both FINs. It reports whether the answer has to wait until
+// the backend has acknowledged the last bytes.
+func (s *byteStream) holdClose() bool {
+	if !s.fin.awaitsAck || !streamOf(s.p.backend).HalfClose() {
+		return false
+	}
+	s.p.end.up = direction{ending, normalFrame}
+	return true
+}
+
+// checkWrite polls for the answer of the backend to the bytes that followed its FIN.
+func (s *byteStream) checkWrite(backend *session.Stream) {
+	switch p := s.p; {
+	case backend.WasReset():
+		session.MarkWriteRefused(backend, p.client)
+		backend.Abort()
+		if p.hasClientClosed() && !backend.IsIncomplete() {
+			p.end.confirmClient()
+			return
+		}
+		websocket.ReportFailure(p.client)
+		p.closeClient(backendLostFrame.code, backendLostFrame.reason)
+	case backend.Connection().Sending():
+		p.StillClosing(backend)
+		s.checkFINAfter(session.Tick)
+	case p.hasClientClosed():
+		p.end.confirmClient()
+	default:
+		s.fin.awaitsAck = false
+		s.checkFINAfter(halfCloseInterval)
+	}
+}
+
 func (s *byteStream) checkFINAfter(d time.Duration) {
 	s.stopChecks()
 	s.fin.stop = s.p.w.Loop.After(d, s.checkFIN)
@@ -187,20 +220,12 @@ func (s *byteStream) checkFIN() {
 	if tcp == nil {
 		tcp, ws, isPaused = streamOf(p.backend), p.client, p.clientPaused
 	}
-	switch isGone := s.fin.isSent && tcp.WasReset(); {
-	case isGone && s.fin.awaitsAck:
-		session.MarkWriteRefused(tcp, ws)
-		tcp.Abort()
-		websocket.ReportFailure(ws)
-		p.closeClient(backendLostFrame.code, backendLostFrame.reason)
-	case isGone:
+	switch {
+	case s.fin.awaitsAck, s.fin.isSent && ws == p.client && p.hasClientClosed(): // A snapshot lacks awaitsAck.
+		s.checkWrite(tcp)
+	case s.fin.isSent && session.HasPeerGone(tcp):
 		tcp.Abort()
 		s.endBoth(goingAwayFrame)
-	case s.fin.awaitsAck && tcp.Connection().Sending():
-		s.checkFINAfter(session.Tick)
-	case s.fin.awaitsAck:
-		s.fin.awaitsAck = false
-		s.checkFINAfter(halfCloseInterval)
 	case s.checkSilence():
 		s.endBoth(goingAwayFrame)
 	default:

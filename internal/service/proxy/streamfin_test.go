@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/wsproto"
 )
 
@@ -75,6 +76,21 @@ func TestDeclinedFINResetsABackendThatMayAwaitMore(t *testing.T) {
 		near.send(wsproto.OpPong, finPing)
 		wantEnd(t, "backend", far, want)
 	}
+}
+
+func TestCloseAfterBothFINsWaitsForTheLastBytes(t *testing.T) {
+	r, near, far := innerEnd(t)
+	far.Handler.EOF()
+	near.want("ping:" + finPing)
+	near.send(wsproto.OpBinary, "the rest")
+	far.Queued = 1
+	near.send(wsproto.OpClose, normalClose)
+	wantEnd(t, "backend", far, "FIN")
+	r.l.Advance(session.Tick)
+	near.want(signOfLife)
+	far.Queued = 0
+	r.l.Advance(session.Tick)
+	near.want("close:" + normalClose)
 }
 
 // The outer gateway has sent a Close frame for its client's FIN, which the close timeout then limits.

@@ -158,8 +158,8 @@ func (t *teardown) forwardClientClose(code wsproto.Code, reason []byte) bool {
 			t.stream.endBoth(frame)
 			return true
 		}
-		if t.stream.fin.isSent { // Both directions have ended.
-			return false
+		if t.stream.fin.isSent {
+			return t.stream.holdClose()
 		}
 	case p.isConnected() && !owesAnswer(p.backend):
 		if isBytes(p.client) { // The outer gateway of a tunnel may be waiting for a delivery receipt.

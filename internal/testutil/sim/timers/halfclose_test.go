@@ -19,7 +19,7 @@ import (
 
 const (
 	streamEntrance = "tcp://outer.test:90"
-	streamBackend  = "tcp://backend.test:80"
+	streamBackend  = "tcp://operator.test:80" // The test's own process holds both ends.
 )
 
 // streamRoutes start the gateways between streamEntrance and streamBackend.
@@ -27,14 +27,12 @@ var streamRoutes = map[string]func(r *rig) []*member{
 	"one proxy": func(r *rig) []*member {
 		return []*member{r.start("outer", service("app", streamEntrance, "proxy", "connect", streamBackend))}
 	},
-	"a WebSocket": func(r *rig) []*member { return r.startPair("inner") },
+	"a WebSocket": func(r *rig) []*member { return []*member{r.startInnerEnd(), r.startOuterEnd("inner")} },
 	"a proxy in the middle": func(r *rig) []*member {
-		middle := service("app", "ws://middle.test:90/", "proxy", "connect", "ws://inner.test:90/")
-		return append(r.startPair("middle"), r.start("middle", middle))
+		return []*member{r.startInnerEnd(), r.startMiddle("proxy", "ws"), r.startOuterEnd("middle")}
 	},
 	"an http.proxy in the middle": func(r *rig) []*member {
-		middle := service("app", "http://middle.test:90/", "http.proxy", "connect", "http://inner.test:90/")
-		return append(r.startPair("middle"), r.start("middle", middle))
+		return []*member{r.startInnerEnd(), r.startMiddle("http.proxy", "http"), r.startOuterEnd("middle")}
 	},
 	"a tunnel": func(r *rig) []*member {
 		outer := r.start("outer", byReverse("{ip}").outward(streamEntrance, officeLedger))
@@ -42,23 +40,36 @@ var streamRoutes = map[string]func(r *rig) []*member{
 	},
 }
 
-// startPair starts an inner gateway, and an outer one that opens its WebSockets to the host next.
-func (r *rig) startPair(next string) []*member {
-	return []*member{
-		r.start("inner", service("app", "ws://inner.test:90/", "proxy", "connect", streamBackend)),
-		r.start("outer", service("app", streamEntrance, "proxy", "connect", "ws://"+next+".test:90/")),
-	}
+func (r *rig) startInnerEnd() *member {
+	return r.start("inner", service("app", "ws://inner.test:90/", "proxy", "connect", streamBackend))
 }
 
-// acceptOne returns a function that waits for the next connection to streamBackend.
-func (r *rig) acceptOne() func() *net.TCPConn {
-	accepted := make(chan net.Conn, 1)
-	r.listen("backend", func(l net.Listener) {
-		c, err := l.Accept()
+func (r *rig) startMiddle(kind, scheme string) *member {
+	return r.start("middle", service("app", scheme+"://middle.test:90/", kind, "connect", scheme+"://inner.test:90/"))
+}
+
+func (r *rig) startOuterEnd(next string) *member {
+	return r.start("outer", service("app", streamEntrance, "proxy", "connect", "ws://"+next+".test:90/"))
+}
+
+// listenAsBackend listens at streamBackend.
+func (r *rig) listenAsBackend() *net.TCPListener {
+	l, err := net.ListenTCP("tcp", &net.TCPAddr{Port: 80})
+	r.must(err)
+	r.must(l.SetDeadline(time.Now().Add(patience)))
+	return l
+}
+
+// acceptGreeted returns the first connection that brings a byte. Others only check the backend.
+func (r *rig) acceptGreeted(l *net.TCPListener) *net.TCPConn {
+	for {
+		c, err := l.AcceptTCP()
 		r.must(err)
-		accepted <- c
-	})
-	return func() *net.TCPConn { return (<-accepted).(*net.TCPConn) }
+		if _, err := c.Read(make([]byte, 1)); err == nil {
+			return c
+		}
+		c.Close()
+	}
 }
 
 func (r *rig) dialStream() *net.TCPConn {
@@ -67,49 +78,61 @@ func (r *rig) dialStream() *net.TCPConn {
 	return c.(*net.TCPConn)
 }
 
+// A halfClosedStream is a stream on which the FIN of one end has reached the other.
+type halfClosedStream struct {
+	gateways        []*member
+	finished, other *net.TCPConn
+	isByClient      bool
+}
+
 // onEachStreamRoute runs test with the client as the end that half-closes, and with the backend.
-func onEachStreamRoute(t *testing.T, test func(r *rig, gateways []*member, finished, other *net.TCPConn, isClient bool)) {
-	for name, start := range streamRoutes {
+func onEachStreamRoute(t *testing.T, test func(*rig, halfClosedStream)) {
+	for route := range streamRoutes {
 		for _, end := range []string{"client", "backend"} {
-			t.Run(name+"/"+end, func(t *testing.T) {
+			t.Run(route+"/"+end, func(t *testing.T) {
 				simulate(t, func(r *rig) {
-					accept, gateways := r.acceptOne(), start(r)
-					client := r.dialStream()
-					defer client.Close()
-					if end == "client" {
-						r.must(client.CloseWrite())
-					}
-					backend := accept()
-					defer backend.Close()
-					finished, other := client, backend
-					if end == "backend" {
-						finished, other = backend, client
-						r.must(backend.CloseWrite())
-					}
-					r.must(other.SetReadDeadline(time.Now().Add(time.Second)))
-					if _, err := io.ReadAll(other); err != nil {
-						r.fatalf("waiting for the FIN: %v", err)
-					}
-					test(r, gateways, finished, other, end == "client")
+					s := r.halfClose(route, end == "client")
+					defer s.finished.Close()
+					defer s.other.Close()
+					test(r, s)
 				})
 			})
 		}
 	}
 }
 
+func (r *rig) halfClose(route string, isByClient bool) halfClosedStream {
+	l := r.listenAsBackend()
+	defer l.Close()
+	s := halfClosedStream{gateways: streamRoutes[route](r), isByClient: isByClient}
+	s.finished = r.dialStream()
+	_, err := io.WriteString(s.finished, "!")
+	r.must(err)
+	if s.other = r.acceptGreeted(l); !isByClient {
+		s.finished, s.other = s.other, s.finished
+	}
+	time.Sleep(time.Second)
+	r.must(s.finished.CloseWrite())
+	r.must(s.other.SetReadDeadline(time.Now().Add(time.Second)))
+	if _, err := io.ReadAll(s.other); err != nil {
+		r.fatalf("waiting for the FIN: %v", err)
+	}
+	return s
+}
+
 func (r *rig) awaitNoSessions(gateways []*member) {
 	for _, m := range gateways {
-		m.awaitSum(0, "gateway_sessions", `service="app"`)
+		r.eventually(m.host.Name+" has no session", func() bool { return m.sum("gateway_sessions", `proxy"`) <= 0 })
 	}
 }
 
 // The pauses outlast every close timeout, and the whole outlasts the ten minutes for which a close can be put off.
 func TestStreamGoesOnLongAfterAHalfClose(t *testing.T) {
 	const pieces, piece = 8, "a piece\n"
-	onEachStreamRoute(t, func(r *rig, gateways []*member, finished, other *net.TCPConn, _ bool) {
+	onEachStreamRoute(t, func(r *rig, s halfClosedStream) {
 		for i := range pieces {
 			time.Sleep(95 * time.Second)
-			for _, m := range gateways {
+			for _, m := range s.gateways {
 				switch i {
 				case 1:
 					r.must(m.Reload(m.config))
@@ -117,24 +140,24 @@ func TestStreamGoesOnLongAfterAHalfClose(t *testing.T) {
 					r.must(m.Upgrade())
 				}
 			}
-			_, err := io.WriteString(other, piece)
+			_, err := io.WriteString(s.other, piece)
 			r.must(err)
 		}
-		r.must(other.Close())
-		r.must(finished.SetReadDeadline(time.Now().Add(time.Second)))
-		if got, err := io.ReadAll(finished); err != nil || string(got) != strings.Repeat(piece, pieces) {
+		r.must(s.other.Close())
+		r.must(s.finished.SetReadDeadline(time.Now().Add(time.Second)))
+		if got, err := io.ReadAll(s.finished); err != nil || string(got) != strings.Repeat(piece, pieces) {
 			r.errorf("read %q, then %v", got, err)
 		}
-		r.awaitNoSessions(gateways)
+		r.awaitNoSessions(s.gateways)
 	})
 }
 
 func TestSilenceAfterAHalfCloseNeverEndsInAFIN(t *testing.T) {
-	onEachStreamRoute(t, func(r *rig, _ []*member, finished, _ *net.TCPConn, isClient bool) {
+	onEachStreamRoute(t, func(r *rig, s halfClosedStream) {
 		began := time.Now()
-		r.must(finished.SetReadDeadline(began.Add(62 * time.Minute)))
-		_, err := io.ReadAll(finished)
-		isLeftOpen := isClient && errors.Is(err, os.ErrDeadlineExceeded) // Keepalive probes find a client that has gone.
+		r.must(s.finished.SetReadDeadline(began.Add(62 * time.Minute)))
+		_, err := io.ReadAll(s.finished)
+		isLeftOpen := s.isByClient && errors.Is(err, os.ErrDeadlineExceeded) // Keepalive probes find a client that has gone.
 		if !errors.Is(err, syscall.ECONNRESET) && !isLeftOpen || time.Since(began) < 59*time.Minute {
 			r.errorf("after %v, the read ends with %v; want a reset after an hour", time.Since(began), err)
 		}
@@ -143,11 +166,11 @@ func TestSilenceAfterAHalfCloseNeverEndsInAFIN(t *testing.T) {
 
 // The other end neither closes nor writes, as a connection in a pool does not.
 func TestEndThatHasClosedForGoodLeavesNoSession(t *testing.T) {
-	onEachStreamRoute(t, func(r *rig, gateways []*member, finished, _ *net.TCPConn, _ bool) {
-		r.must(finished.Close())
+	onEachStreamRoute(t, func(r *rig, s halfClosedStream) {
+		r.must(s.finished.Close())
 		time.Sleep(3 * time.Minute)
-		r.awaitNoSessions(gateways)
-		for _, m := range gateways {
+		r.awaitNoSessions(s.gateways)
+		for _, m := range s.gateways {
 			if n := m.sum("gateway_sessions_incomplete_total"); n > 0 {
 				r.errorf("%s counts %d incomplete sessions", m.host.Name, n)
 			}
@@ -186,13 +209,15 @@ func TestTCPBackendOfAWebSocketThatTimesOutIsReset(t *testing.T) {
 	for _, timeout := range []string{"close", "inactivity"} {
 		t.Run(timeout, func(t *testing.T) {
 			simulate(t, func(r *rig) {
-				accept := r.acceptOne()
+				l := r.listenAsBackend()
+				defer l.Close()
 				r.start("outer", service("app", "ws://outer.test:90/", "proxy", "connect", streamBackend,
 					"accept-options", elements("ws.inactivity.timeout", "20 seconds")))
 				client, err := dial("", "ws://outer.test:90/", nil)
 				r.must(err)
 				defer client.Close()
-				backend := accept()
+				backend, err := l.AcceptTCP()
+				r.must(err)
 				defer backend.Close()
 				if timeout == "close" {
 					r.must(backend.CloseWrite())
