@@ -46,25 +46,28 @@ func mustWrite(t *testing.T, c *Conn, messages ...string) {
 }
 
 func TestHeldMessagesPrecedeTheAnswerToTheEnd(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		want, got := []string{"a", "b", "c"}, make(chan []string, 1)
-		_, c := newGateway(t, func(p *peer) {
-			time.Sleep(time.Second) // in which the client cannot write
-			p.control("E", "1000 done")
-			time.Sleep(time.Second)
-			got <- p.takeUntilAnswer(1)
-			p.close(1000, "") // the only confirmation of a gateway whose timer has not fired
-			p.next()
-		}, nil)
-		defer c.abandon()
-		mustWrite(t, c, want...)
-		if e := endOf(t, c); e.Code != 1000 || e.Reason != "done" || !e.Remote || e.Err != nil {
-			t.Errorf("got %+v, want a clean close", e)
-		}
-		if got := <-got; !slices.Equal(got, want) {
-			t.Errorf("the gateway got %q, want %q", got, want)
-		}
-	})
+	messages := []string{"a", "b", "c"}
+	for code, want := range map[wsproto.Code][]string{1000: messages, 1001: messages, 1012: nil} {
+		synctest.Test(t, func(t *testing.T) {
+			got := make(chan []string, 1)
+			_, c := newGateway(t, func(p *peer) {
+				time.Sleep(time.Second) // in which the client cannot write
+				p.control("E", fmt.Sprintf("%d done", code))
+				time.Sleep(time.Second)
+				got <- p.takeUntilAnswer(1)
+				go p.close(code, "") // the only confirmation of a gateway whose timer has not fired
+				p.next()
+			}, nil)
+			defer c.abandon()
+			mustWrite(t, c, messages...)
+			if e := endOf(t, c); e.Code != code || e.Reason != "done" || !e.Remote || e.Err != nil {
+				t.Errorf("got %+v, want a close with %d", e, code)
+			}
+			if got := <-got; !slices.Equal(got, want) {
+				t.Errorf("%d: the gateway got %q, want %q", code, got, want)
+			}
+		})
+	}
 }
 
 func TestEndWithUndeliveredMessagesIsAFailure(t *testing.T) {

@@ -72,14 +72,3 @@ func (s *Socket) isReading() bool {
 
 // ClientGone implements [websocket.LinkReceiver].
 func (l *socketLink) ClientGone() { expire((*Socket)(l)) }
-
-// appendSilence appends to a prompt (R) the number of milliseconds for which the current link has been silent, or a
-// large number if there is no link. A browser that is waiting for a long message learns from this whether its old
-// connection still works.
-func (s *Socket) appendSilence(prompt []byte) []byte {
-	silence := s.options.Grace + noticeTime
-	if s.link != nil {
-		silence = s.link.Silence()
-	}
-	return appendNumber(prompt, uint64(silence.Milliseconds()))
-}

@@ -158,10 +158,22 @@ func (s *Socket) Reattach(conn session.Transport, route *session.Route, r *Reque
 	c.stop = w.Loop.After(proofTimeout, c.link.Abort)
 	prompt := appendWordTag(nil, letterPrompt, c.word)
 	if c.link.SetProgress(u.Progress); u.Progress {
-		prompt = s.appendSilence(prompt)
+		prompt = c.appendSilence(prompt)
 	}
 	c.link.SendFrames(wsproto.AppendFrame(nil, wsproto.OpText, prompt))
 	return c.link.HandlerFor(c.link)
+}
+
+// appendSilence appends to a prompt (R) the number of milliseconds for which the current link has been silent, or a
+// large number if there is no link. A browser that is waiting for a long message learns from this whether its old
+// connection still works.
+func (c *candidate) appendSilence(prompt []byte) []byte {
+	s := c.socket
+	silence := s.options.Grace + noticeTime
+	if s.link != nil {
+		silence = s.link.Silence()
+	}
+	return appendNumber(prompt, uint64(silence.Milliseconds()))
 }
 
 // Frame implements [websocket.LinkReceiver].
@@ -176,7 +188,7 @@ func (c *candidate) Frame(_ session.Channel, f *wsproto.Frame) {
 		c.refuse(Denied, wsproto.CodeAbnormal)
 	case s.State == session.StateEnded, s.is(revoked):
 		s.Abort()
-		c.refuse(Unknown, s.codeForResume(count))
+		c.refuse(Unknown, c.codeForResume(count))
 	case uint32(attempt) <= s.attempt: // a delayed older attempt, whose count is outdated
 		c.link.Close(wsproto.CodeNormal, "")
 	case count < s.acked || count > s.out.Count():
@@ -190,7 +202,8 @@ func (c *candidate) Frame(_ session.Channel, f *wsproto.Frame) {
 
 // codeForResume returns the close code of an ended session, for a client that has received count messages. If the
 // client has missed messages, 1006 replaces a normal code, which would hide the loss.
-func (s *Socket) codeForResume(count uint64) wsproto.Code {
+func (c *candidate) codeForResume(count uint64) wsproto.Code {
+	s := c.socket
 	isRegular := s.code == wsproto.CodeNormal || s.code == wsproto.CodeNoStatus || s.code >= firstApplicationCode
 	if isRegular && count < s.out.Count() && !s.is(revoked) {
 		return wsproto.CodeAbnormal
