@@ -138,12 +138,26 @@ func (l *Loop) finishConnect(c *Conn) {
 		if err == nil {
 			err = syscall.Errno(v)
 		}
+		if errno := syscall.Errno(v); c.hasGreeting(errno) {
+			c.sendFailed(l, errno)
+			l.established(c)
+			l.readLater(c) // kqueue does not repeat this event
+			return
+		}
 		c.fail(fmt.Errorf("engine: dial: %w", err))
 		return
 	}
 	if isUnix(fd) { // which is connected at once
 		l.established(c)
 	}
+}
+
+// hasGreeting reports whether the server of c, whose connect seems to have failed with errno, has accepted c and sent
+// bytes before its reset. Only a byte stream passes those on. For a request, a failed connect is the better result:
+// nothing was sent, so another server can take it.
+func (c *Conn) hasGreeting(errno syscall.Errno) bool {
+	_, isStream := c.lingerTime()
+	return isStream && (errno == syscall.ECONNRESET || errno == syscall.EPIPE) && c.hasInput()
 }
 
 // hasJustConnected reports whether c was dialed in this turn, and is connected already. That is usual for a server on this

@@ -257,6 +257,11 @@ func (c *Conn) readsToEnd() bool {
 	if h, ok := c.topHandler().(Backlogger); ok && c.flags&flagEOF == 0 && h.HasBacklog() {
 		return true
 	}
+	return c.hasInput()
+}
+
+// hasInput reports whether the socket has unread bytes.
+func (c *Conn) hasInput() bool {
 	var b [1]byte
 	n, _, _ := unix.Recvfrom(int(c.fd), b[:], unix.MSG_PEEK)
 	return n > 0
