@@ -120,7 +120,7 @@ func (p caller) MayRetry(err error) bool {
 	case f != nil && f.unauthorized:
 		p.state = stateIdle
 		session.BackendEnded(p.client, nil)
-		p.closeClient(wsproto.CodePolicyViolation, "the back end asks for another login")
+		failClient(p.pair, closeFrame{wsproto.CodePolicyViolation, "the back end asks for another login"})
 	case !p.mayResend():
 		p.attempt().Continue(err)
 	case f != nil && clock()-f.waitingSince >= p.s.o.Wait:

@@ -46,8 +46,24 @@ var backendLostFrame = closeFrame{wsproto.CodeServiceRestart, "back end lost"}
 // onBackendLost closes a client whose backend has ended without a Close frame, or could not be reached.
 func (p *pair) onBackendLost(cause error, connected bool) {
 	p.countLoss(cause, connected)
-	frame := p.s.endingFor(cause, connected, p.isKaazing)
+	failClient(p, p.s.endingFor(cause, connected, p.isKaazing))
+}
+
+// failClient closes a client that the gateway cannot serve.
+func failClient(p *pair, frame closeFrame) {
+	if p.end.byteStream() != nil {
+		frame = failureFor(p.client, frame)
+	}
 	p.closeClient(frame.code, frame.reason)
+}
+
+// failureFor returns the close status that ends a byte stream with a reset, since a FIN would look like success. That
+// is frame itself only if client is a gateway that translates frame into a reset.
+func failureFor(client session.Channel, frame closeFrame) closeFrame {
+	if isBytes(client) || frame == backendLostFrame || !outcomes.IsServerFault(uint16(frame.code)) {
+		return closeFrame{code: wsproto.CodeAbnormal}
+	}
+	return frame
 }
 
 // minEmptyLifetime is how long a connection that has carried no data must last for its EOF to count as orderly.

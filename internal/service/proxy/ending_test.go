@@ -58,6 +58,16 @@ func TestOutageCodes(t *testing.T) {
 	}
 }
 
+// A FIN would tell a TCP client that its upload has arrived, or that its download is empty.
+func TestStreamWithoutABackendIsResetInEveryOutageMode(t *testing.T) {
+	for o := range mode.Never + 1 {
+		r := newRig(t, Options{Outage: o})
+		near := r.acceptTCP("a file")
+		r.last(1).Handler.Closed(syscall.ECONNREFUSED)
+		wantEnd(t, fmt.Sprint("client in mode ", o), near, "reset")
+	}
+}
+
 // The operator reads of each back end why it failed and how many clients that cost,
 // and that it works again.
 func TestOutageIsLogged(t *testing.T) {

@@ -89,7 +89,7 @@ func (p *pair) reject(code wsproto.Code, status int) {
 		p.respondLater(&session.HandshakeResponse{Status: status})
 		return
 	}
-	p.closeClient(code, "")
+	failClient(p, closeFrame{code: code})
 }
 
 // updatePreamble adds or drops the connection preamble after a reload has toggled [Options.Preamble]. It reports false

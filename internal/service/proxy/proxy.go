@@ -156,7 +156,7 @@ func (s *Service) Open(ch session.Channel, o *session.Request) session.Receiver 
 	if s.o.Preamble != nil {
 		head := s.o.Preamble(client, o)
 		if head == nil {
-			ch.Close(wsproto.CodePolicyViolation, "")
+			failClient(p, closeFrame{code: wsproto.CodePolicyViolation})
 			return nil
 		}
 		p.preamble = &head

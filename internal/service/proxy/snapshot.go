@@ -128,11 +128,11 @@ func (s *Service) Continue(ch session.Channel, snapshot any, pass session.Passag
 	p := s.restorePair(ch.Worker(), k)
 	p.client = ch
 	if !p.updatePreamble(ch) {
-		ch.Close(wsproto.CodePolicyViolation, "")
+		failClient(p, closeFrame{code: wsproto.CodePolicyViolation})
 		return nil
 	}
 	if !p.restoreBackend(k, pass) {
-		ch.Close(wsproto.CodeServiceRestart, "")
+		failClient(p, closeFrame{code: wsproto.CodeServiceRestart})
 		return nil
 	}
 	if k.Far != nil {

@@ -136,8 +136,7 @@ func (ls *Listeners) openStream(k *socket, c accepted) engine.Handler {
 	switch {
 	case req == nil:
 		k.counts.refused(why)
-		c.CloseFast()
-		return session.Ignore{}
+		return rejectStream(c, why)
 	case k.raw.Rendezvous != nil:
 		return k.raw.Rendezvous.AcceptTunnel(c)
 	}
@@ -146,6 +145,39 @@ func (ls *Listeners) openStream(k *socket, c accepted) engine.Handler {
 	}
 	return w.AcceptStream(req, &k.raw.Route, session.Raw, claim)
 }
+
+// rejectStream resets a TCP client that is not admitted, and returns the handler for its connection. A FIN would look
+// like the end of an empty download, or like the confirmation of an upload.
+func rejectStream(c accepted, why front.Reason) engine.Handler {
+	r := rejectedStream{c: c}
+	if why == front.Draining {
+		// The port may be open only to pass a load balancer's TCP checks, which an immediate reset can fail.
+		c.SetTimeout(session.Tick)
+	} else {
+		r.reset()
+	}
+	return r
+}
+
+// A rejectedStream resets its client at the first event.
+type rejectedStream struct {
+	session.Ignore
+	c accepted
+}
+
+func (r rejectedStream) reset() {
+	r.c.CloseWithReset()
+	r.c.CloseFast()
+}
+
+// Data implements [engine.Handler].
+func (r rejectedStream) Data([]byte) { r.reset() }
+
+// EOF implements [engine.Handler].
+func (r rejectedStream) EOF() { r.reset() }
+
+// Timeout implements [engine.Handler].
+func (r rejectedStream) Timeout() { r.reset() }
 
 func (ls *Listeners) opener(p *port) func(accepted) engine.Handler {
 	return func(c accepted) engine.Handler {
