@@ -97,11 +97,7 @@ func (r *run) accessLog(m *harness.Member) string { return r.file(m.Name + ".acc
 
 // operateGateways causes the event. A drain or shutdown is that of one gateway, and a reload or upgrade that of all.
 func (r *run) operateGateways() {
-	stopping := r.rig.Members[0]
-	if r.layout.stopsInner {
-		stopping = r.rig.Members[1]
-	}
-	switch {
+	switch stopping := r.stopping(); {
 	case r.event.isShutdown():
 		r.stoppedAt = timeExit(stopping.Process)
 		stopping.Signal(syscall.SIGTERM)
@@ -111,6 +107,26 @@ func (r *run) operateGateways() {
 		for _, m := range r.rig.Members {
 			r.reloadGateway(m)
 		}
+	}
+}
+
+// stopping returns the gateway that a drain or shutdown applies to.
+func (r *run) stopping() *harness.Member {
+	if r.layout.stopsInner {
+		return r.rig.Members[1]
+	}
+	return r.rig.Members[0]
+}
+
+// restartGateway waits for the end of a shutdown, and starts that gateway again.
+func (r *run) restartGateway() {
+	m, outer := r.stopping(), r.rig.Members[0]
+	m.Exit(harness.Patience)
+	mark := outer.Mark()
+	r.rig.LaunchAgain(m)
+	m.WaitFor(harness.Started, m.Began, harness.Patience)
+	if r.layout.link == reverseLink {
+		outer.WaitFor("name bound", mark, harness.Patience)
 	}
 }
 

@@ -121,6 +121,11 @@ func (r *run) isServerListening() bool {
 
 // serve is startServer for a server within the test. Killing it resets its connections.
 func (r *run) serve(handle handler) {
+	r.serveAll(func(c net.Conn) { serveUnlessProbe(c, handle) })
+}
+
+// serveAll is serve for a server that speaks first, and so cannot tell a probe from a client.
+func (r *run) serveAll(handle func(net.Conn)) {
 	l, err := net.Listen(r.serverNetwork(), r.serverAddr)
 	must(r.t, err)
 	r.t.Cleanup(func() { l.Close() })
@@ -133,7 +138,7 @@ func (r *run) serve(handle handler) {
 				return
 			}
 			context.AfterFunc(life, func() { reset(c) })
-			go serveUnlessProbe(c, handle)
+			go handle(c)
 		}
 	}()
 	r.startProxies()

@@ -58,8 +58,14 @@ var stories = []story{
 	{program: psqlImport, traffic: chatty, event: sigterm, exception: slowStream},
 	{program: psqlPool, traffic: idle, event: sigterm, inGate: true},
 	{program: mqttSubscriber, traffic: chatty, event: sigterm, inGate: true},
+	{program: ncUpload, traffic: idle, event: sigterm, exception: slowStream, inGate: true},
+	{program: quietLogger, traffic: idle, event: sigterm, mustComplete: true},
+	{program: quietSubscriber, traffic: idle, event: sigterm, mustComplete: true},
+	{program: quietRedis, traffic: idle, event: sigterm, mustComplete: true},
+	{program: quietMQTT, traffic: idle, event: sigterm, mustComplete: true},
 
 	// Drains.
+	{program: ncUpload, traffic: idle, event: drain, exception: slowStream},
 	{program: sshEcho, traffic: senderPaced, event: drain},
 	{program: ncUpload, traffic: chatty, event: drain, exception: slowStream},
 	{program: psqlImport, traffic: senderPaced, event: drainDeadline},

@@ -101,12 +101,17 @@ func (p closingService) Open(ch session.Channel, _ *session.Request) session.Rec
 func (p closingService) Continue(ch session.Channel, saved any, pass session.Passage) (recv session.Receiver) {
 	if s, ok := p.from.(session.Continuer); ok {
 		recv = s.Continue(ch, saved, pass)
+	} else if ch.Kind() == session.KindBytes { // Its stream may have been cut anywhere, which only a reset shows.
+		ch.Close(wsproto.CodeAbnormal, "")
 	}
 	if p.from != nil {
 		session.Because(ch, session.ByLogin)
-		if recv != nil {
-			session.DiscardBuffered(recv)
+	}
+	if recv != nil {
+		if pair := recv.Pair(); pair != nil && pair.ByteStream() != nil {
+			pair.ByteStream().Cut(p.Code, p.Reason)
 		}
+		session.DiscardBuffered(recv)
 	}
 	ch.Close(p.Code, p.Reason)
 	return recv

@@ -162,14 +162,14 @@ func (s *byteStream) Cut(code wsproto.Code, reason string) bool {
 	return true
 }
 
-// endBoth closes the client and backend connections after their queued data: with a FIN if the stream is at rest, and
-// otherwise with a reset. A peer that has half-closed is always reset, because it takes a FIN for the end of what it
+// endBoth closes the client and backend connections after their queued data, with a FIN or a reset as their
+// [streamState] requires. A peer that has half-closed is always reset, because it takes a FIN for the end of what it
 // awaits. A peer that has got the FIN from across the WebSocket never is.
 func (s *byteStream) endBoth(frame closeFrame) {
 	p := s.p
-	needsReset := s.checkState() != streamAtRest
+	state, client := s.checkState(), p.client
 	p.DiscardBuffered()
-	sides := []session.Channel{p.client}
+	sides := []session.Channel{client}
 	if s.hasBackend() {
 		sides = append(sides, p.backend)
 	}
@@ -178,7 +178,7 @@ func (s *byteStream) endBoth(frame closeFrame) {
 	for _, side := range sides {
 		if isBytes(side) {
 			tcp := streamOf(side)
-			tcp.Cut((needsReset || tcp.HasEOF()) && !s.fin.isReceived)
+			tcp.Cut((state.resets(side == client) || tcp.HasEOF()) && !s.fin.isReceived)
 		}
 	}
 	for _, side := range sides {
@@ -204,6 +204,8 @@ func (s *byteStream) endWebSocket(side session.Channel, frame closeFrame) {
 type StreamSnapshot struct {
 	IsActive                       bool // The stream is not idle.
 	IsTransfer                     bool // A drain would wait for the stream.
+	HadTransfer                    bool // The stream has been a transfer earlier.
+	IsUpload                       bool // The client's latest transfer has had no reply.
 	IsDatabase                     bool
 	IsBackendGateway, IsBackendHop bool
 	HasSentFIN, HasReceivedFIN     bool // A FIN has crossed the WebSocket to or from another gateway.
@@ -217,6 +219,7 @@ func (s *byteStream) snapshot() *StreamSnapshot {
 	isTransfer := s.traffic.isTransfer(now) || s.traffic.awaitsReply(now)
 	return &StreamSnapshot{
 		IsActive: isTransfer || !s.traffic.isIdle(now), IsTransfer: isTransfer, IsDatabase: s.isDatabase,
+		HadTransfer: !isTransfer && s.traffic.hadTransfer(), IsUpload: s.traffic.hasUnansweredUpload(),
 		IsBackendGateway: s.isBackendGateway, IsBackendHop: s.isBackendRelay,
 		HasSentFIN: s.fin.isSent, HasReceivedFIN: s.fin.isReceived,
 	}
@@ -229,8 +232,12 @@ func (k *StreamSnapshot) restore(p *pair) {
 	if s.fin.isSent, s.fin.isReceived = k.HasSentFIN, k.HasReceivedFIN; s.fin.isSent || s.fin.isReceived {
 		s.checkFINAfter(halfCloseInterval)
 	}
+	s.traffic.turn.fromClient = k.IsUpload
+	if k.HadTransfer {
+		s.traffic.markTransfer(p.w.Ticks() - session.TicksOf(max(replyTime, idleTime)))
+	}
 	if k.IsActive {
-		s.traffic.add(p.w.Ticks(), 0, false)
+		s.traffic.add(p.w.Ticks(), 0, k.IsUpload)
 	}
 	if k.IsTransfer {
 		s.traffic.markTransfer(p.w.Ticks())

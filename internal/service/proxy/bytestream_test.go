@@ -233,7 +233,7 @@ func TestInnerGatewayForwardsRepliesBehindAHalfClose(t *testing.T) {
 }
 
 func TestTrafficSurvivesAnUpgrade(t *testing.T) {
-	for _, before := range []StreamSnapshot{{}, {IsDatabase: true}, {HasSentFIN: true}, {HasReceivedFIN: true}, {IsActive: true, IsBackendGateway: true}, {IsActive: true, IsTransfer: true, IsBackendHop: true}} {
+	for _, before := range []StreamSnapshot{{}, {IsDatabase: true}, {HadTransfer: true, IsUpload: true}, {HasSentFIN: true}, {HasReceivedFIN: true}, {IsActive: true, IsBackendGateway: true}, {IsActive: true, IsTransfer: true, IsBackendHop: true}} {
 		r := newRig(t, Options{})
 		kept := looptest.Carried(t, &PairSnapshot{Stream: &before}).(*PairSnapshot)
 		after := r.s.restorePair(r.w, kept).end.byteStream().snapshot()

@@ -11,6 +11,9 @@ const (
 	streamBusy streamState = iota
 	// An active stream is reset, because its reader might take a FIN for the end of the data.
 	streamActive
+	// A quiet feed has only ever trickled from its backend. The subscriber gets a FIN, and the backend is reset, so
+	// that it cannot take its next write for delivered.
+	streamQuietFeed
 	// A stream at rest gets a FIN. It is idle, or its protocol shows a cut by itself.
 	streamAtRest
 )
@@ -20,10 +23,37 @@ func (s *byteStream) checkState() streamState {
 	switch now := s.p.w.Ticks(); {
 	case s.isTransferring(), s.isOpen() && s.awaitsReply(now):
 		return streamBusy
-	case s.p.hasClientClosed(), !s.isDatabase && !s.traffic.isIdle(now):
+	case s.p.hasClientClosed(), !s.hasBackend() && s.p.state != stateIdle:
+		return streamActive
+	case s.isDatabase:
+		return streamAtRest
+	case !s.traffic.isIdle(now), s.traffic.hasUnansweredUpload():
 		return streamActive
 	}
-	return streamAtRest
+	return s.idleState()
+}
+
+// idleState returns the state of a silent stream. Silence shows that an exchange is over, but a stream that has only
+// ever flowed one way may merely be paused.
+func (s *byteStream) idleState() streamState {
+	if !s.isOpen() || !s.hasBackend() {
+		return streamAtRest
+	}
+	flowedUp, flowedDown := !session.WasSentNothing(s.p.backend), !session.WasSentNothing(s.p.client)
+	switch {
+	case flowedUp == flowedDown:
+		return streamAtRest
+	case isBytes(s.p.backend) && streamOf(s.p.backend).HasEOF(): // The client has its FIN, and endBoth resets the backend.
+		return streamAtRest
+	case flowedDown && !s.traffic.hadTransfer():
+		return streamQuietFeed
+	}
+	return streamActive
+}
+
+// resets reports whether a drain ends the TCP connection to one side of a stream in this state with a reset.
+func (state streamState) resets(isClient bool) bool {
+	return state != streamAtRest && !(state == streamQuietFeed && isClient)
 }
 
 // CheckTransfer reports whether a drain should wait for the stream.

@@ -1,6 +1,7 @@
 package proxy
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -58,35 +59,39 @@ func TestDrainEndsAStreamByItsTraffic(t *testing.T) {
 		history []any
 		want    string
 	}{
-		"a download":                   {[]any{query, download, s}, "open"},
-		"an upload":                    {[]any{upload, s}, "open"},
-		"an unanswered upload":         {[]any{upload, 4 * s}, "open"},
-		"the tail of an upload":        {[]any{upload, s, query, 4 * s}, "open"},
-		"a reply to an upload":         {[]any{upload, 4 * s, row, s}, "open"},
-		"an upload that gets no reply": {[]any{upload, replyTime}, "reset"},
-		"a trickle after an upload":    {[]any{upload, s, query, 2 * s, query, 2 * s, query, s}, "reset"},
-		"a slow download":              {[]any{query, row, s, row}, "reset"},
-		"a slow upload":                {[]any{query, s, query}, "reset"},
-		"a stalled download":           {[]any{download, s, download, transferPause}, "reset"},
-		"a slow download in a pause":   {[]any{row, s, row, idleTime - s}, "reset"},
-		"a half-closed client":         {[]any{query, clientCloses{}}, "reset"},
-		"a long half-closed client":    {[]any{query, clientCloses{}, 2 * idleTime}, "reset"},
-		"unused":                       {nil, "FIN"},
-		"idle after a download":        {[]any{download, s, download, idleTime}, "FIN"},
-		"idle after an upload":         {[]any{upload, replyTime + idleTime}, "FIN"},
-		"uploads in batches":           {[]any{upload, 3 * s, upload, transferPause}, "reset"},
-		"one burst of a logger":        {[]any{query, s}, "reset"},
-		"idle after one burst":         {[]any{query, idleTime}, "FIN"},
-		"a download after one piece":   {[]any{query, row, s}, "reset"},
-		"a filter between two lines":   {[]any{query, row, s, query, row}, "reset"},
-		"a filter with a greeting":     {[]any{row, query, row, s, query, row}, "reset"},
-		"an idle filter":               {[]any{query, row, idleTime}, "FIN"},
-		"after an answered upload":     {[]any{upload, row, transferPause}, "reset"},
-		"MySQL between two queries":    {[]any{mysqlGreeting, query, row, s, query, row}, "FIN"},
-		"PostgreSQL in a query":        {[]any{postgresStartup, row, s, query}, "FIN"},
-		"a database in a large result": {[]any{mysqlGreeting, query, download, s}, "open"},
-		"a database after that result": {[]any{mysqlGreeting, query, download, transferPause}, "FIN"},
-		"a greeting within a download": {[]any{query, mysqlGreeting}, "reset"},
+		"a download":                     {[]any{query, download, s}, "open"},
+		"an upload":                      {[]any{upload, s}, "open"},
+		"an unanswered upload":           {[]any{upload, 4 * s}, "open"},
+		"the tail of an upload":          {[]any{upload, s, query, 4 * s}, "open"},
+		"a reply to an upload":           {[]any{upload, 4 * s, row, s}, "open"},
+		"an upload that gets no reply":   {[]any{upload, replyTime}, "reset"},
+		"a trickle after an upload":      {[]any{upload, s, query, 2 * s, query, 2 * s, query, s}, "reset"},
+		"a slow download":                {[]any{query, row, s, row}, "reset"},
+		"a slow upload":                  {[]any{query, s, query}, "reset"},
+		"a stalled download":             {[]any{download, s, download, transferPause}, "reset"},
+		"a slow download in a pause":     {[]any{row, s, row, idleTime - s}, "reset"},
+		"a half-closed client":           {[]any{query, clientCloses{}}, "reset"},
+		"a long half-closed client":      {[]any{query, clientCloses{}, 2 * idleTime}, "reset"},
+		"unused":                         {nil, "FIN"},
+		"idle after a download":          {[]any{query, download, s, download, idleTime}, "FIN"},
+		"idle after an upload":           {[]any{upload, row, idleTime}, "FIN"},
+		"a paused one-way download":      {[]any{download, s, download, time.Hour}, "reset"},
+		"a paused upload":                {[]any{upload, time.Hour}, "reset"},
+		"a paused upload with a login":   {[]any{query, row, upload, time.Hour}, "reset"},
+		"an idle publisher with a login": {[]any{query, row, query, idleTime}, "FIN"},
+		"uploads in batches":             {[]any{upload, 3 * s, upload, transferPause}, "reset"},
+		"one burst of a logger":          {[]any{query, s}, "reset"},
+		"idle after one burst":           {[]any{query, idleTime}, "reset"},
+		"a download after one piece":     {[]any{query, row, s}, "reset"},
+		"a filter between two lines":     {[]any{query, row, s, query, row}, "reset"},
+		"a filter with a greeting":       {[]any{row, query, row, s, query, row}, "reset"},
+		"an idle filter":                 {[]any{query, row, idleTime}, "FIN"},
+		"after an answered upload":       {[]any{upload, row, transferPause}, "reset"},
+		"MySQL between two queries":      {[]any{mysqlGreeting, query, row, s, query, row}, "FIN"},
+		"PostgreSQL in a query":          {[]any{postgresStartup, row, s, query}, "FIN"},
+		"a database in a large result":   {[]any{mysqlGreeting, query, download, s}, "open"},
+		"a database after that result":   {[]any{mysqlGreeting, query, download, transferPause}, "FIN"},
+		"a greeting within a download":   {[]any{query, mysqlGreeting}, "reset"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			r, near, far := connectedStream(t)
@@ -103,6 +108,45 @@ func TestDrainEndsAStreamByItsTraffic(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestCutOfASilentOneWayStreamResetsItsSender(t *testing.T) {
+	for name, cut := range map[string]func(session.Session){
+		"a drain":           func(c session.Session) { c.Worker().CloseSome(1, wsproto.CodeGoingAway) },
+		"a deadline":        func(c session.Session) { session.CloseNow(c, wsproto.CodeGoingAway) },
+		"a kick":            func(c session.Session) { c.Worker().Kill(c, wsproto.CodeNormal) },
+		"a removed service": func(c session.Session) { session.Revoke(c, session.ByServer, wsproto.CodeGoingAway, "") },
+	} {
+		for step, clientEnd := range map[any]string{clientSays("half of a file"): "reset", backendSays("news"): "FIN"} {
+			t.Run(fmt.Sprint(name, "/", step), func(t *testing.T) {
+				r, near, far := connectedStream(t)
+				r.playStream(near, far, []any{step, time.Minute})
+				cut(near.Handler.(*session.Stream))
+				r.l.Settle()
+				wantEnd(t, "client", near, clientEnd)
+				wantEnd(t, "backend", far, "reset")
+			})
+		}
+	}
+}
+
+func TestPausedUploadIsResetAcrossAWebSocket(t *testing.T) {
+	r, near, far := outerEnd(t, "half of a file")
+	r.playStream(near, far.Conn, []any{time.Minute})
+	far.send(wsproto.OpClose, goingAwayClose)
+	wantEnd(t, "client", near, "reset")
+
+	r, outer, backend := innerEndOf(t, "half of a file")
+	r.playStream(outer.Conn, backend, []any{time.Minute})
+	outer.send(wsproto.OpClose, goingAwayClose)
+	wantEnd(t, "backend", backend, "reset")
+}
+
+func TestDrainResetsAClientThatWaitsForItsBackend(t *testing.T) {
+	r := newRig(t, Options{})
+	near := r.acceptTCP("")
+	r.drainAfter(time.Second)
+	wantEnd(t, "client", near, "reset")
 }
 
 func TestDrainWaitsForABacklogAndItsReply(t *testing.T) {
@@ -188,17 +232,25 @@ func TestDrainOfTheInnerGatewayEndsTheClientByItsTraffic(t *testing.T) {
 }
 
 func TestSnapshotKeepsTheStateOfAStream(t *testing.T) {
-	for want, history := range map[streamState][]any{
-		streamBusy:   {clientSends(transferBytes), 3 * time.Second},
-		streamActive: {clientSends(1), backendSends(1)},
-		streamAtRest: {mysqlGreeting, clientSends(1)},
+	for _, tt := range []struct {
+		want    streamState
+		history []any
+	}{
+		{streamBusy, []any{clientSends(transferBytes), 3 * time.Second}},
+		{streamActive, []any{clientSends(1), backendSends(1)}},
+		{streamActive, []any{clientSends(1), time.Minute}},
+		{streamActive, []any{backendSends(1), clientSends(transferBytes), time.Minute}},
+		{streamActive, []any{backendSends(transferBytes), time.Minute}},
+		{streamQuietFeed, []any{backendSends(1), time.Minute}},
+		{streamAtRest, []any{clientSends(1), backendSends(transferBytes), time.Minute}},
+		{streamAtRest, []any{mysqlGreeting, clientSends(1)}},
 	} {
 		r, near, far := connectedStream(t)
-		r.playStream(near, far, history)
+		r.playStream(near, far, tt.history)
 		p := session.PairOf(near.Handler.(*session.Stream)).(*pair)
 		p.end.stream.snapshot().restore(p)
-		if got := p.end.stream.checkState(); got != want {
-			t.Errorf("after %v: state %d, want %d", history, got, want)
+		if got := p.end.stream.checkState(); got != tt.want {
+			t.Errorf("after %v: state %d, want %d", tt.history, got, tt.want)
 		}
 	}
 }

@@ -17,8 +17,7 @@ const (
 	transferPause = 2 * time.Second
 	// replyTime is how long a drain waits for the reply to an upload, or to a client's close.
 	replyTime = 5 * time.Second
-	// idleTime is how long a stream must be silent to count as idle. After an upload, the period starts only once
-	// replyTime has passed.
+	// idleTime is how long a stream must be silent to count as idle.
 	idleTime = 5 * time.Second
 )
 
@@ -101,7 +100,9 @@ func (m *trafficMeter) wasActiveWithin(d time.Duration, now uint32) bool {
 	return m.turn.last.isWithin(d, now)
 }
 
-// isIdle reports whether the stream has been silent for idleTime, not counting the wait for the reply to an upload.
-func (m *trafficMeter) isIdle(now uint32) bool {
-	return !m.wasActiveWithin(idleTime, now) && !m.turn.upload.isWithin(replyTime+idleTime, now)
-}
+func (m *trafficMeter) isIdle(now uint32) bool { return !m.wasActiveWithin(idleTime, now) }
+
+func (m *trafficMeter) hadTransfer() bool { return m.transfer.isSet }
+
+// hasUnansweredUpload reports whether the backend has been silent since a transfer from the client, however old.
+func (m *trafficMeter) hasUnansweredUpload() bool { return m.turn.upload.isSet }

@@ -59,10 +59,14 @@ func (p *Passage) dropRest() {
 		p.lose(i)
 		if p.Streams[i].UDP == nil {
 			p.Loop.Continue(&p.Streams[i].Conn, nil, func(c *engine.Conn) engine.Handler {
-				if c.Accepted() { // reset the client, so that it cannot mistake a partial response for a complete one
+				// A reset keeps the peer from mistaking a partial response or upload for a complete one.
+				if c.Accepted() {
 					c.Abort()
+				} else {
+					c.CloseWithReset()
+					c.CloseFast()
 				}
-				return nil
+				return session.Ignore{}
 			})
 		}
 	}
