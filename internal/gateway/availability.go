@@ -198,8 +198,9 @@ func (t drainTarget) Running() drain.Generation {
 func (t drainTarget) Workers() []*session.Worker { return t.workers() }
 func (t drainTarget) OpenSessions() int          { return t.running().Sessions() }
 func (t drainTarget) SetRefusing(refuse bool)    { t.refuseNew(refuse) }
-func (t drainTarget) SetPortsClosed(closed bool) { t.setPortsClosed(closed) }
-func (t drainTarget) ArePortsClosed() bool       { return t.portsClosed.Load() }
+
+func (t drainTarget) SetClosedPorts(set accept.PortSet) { t.setClosedPorts(set) }
+func (t drainTarget) ClosedPorts() accept.PortSet       { return accept.PortSet(t.closedPorts.Load()) }
 
 func (t drainTarget) IsRefusing() bool {
 	t.availability.Lock()
@@ -213,11 +214,11 @@ func (t drainTarget) SetLeaving(leaving bool) {
 	}
 }
 
-// setPortsClosed closes the ports to which clients connect, for a drain, or reopens them.
-func (s *shared) setPortsClosed(closed bool) {
+// setClosedPorts closes a set of the ports to which clients connect, for a drain, and reopens the others.
+func (s *shared) setClosedPorts(set accept.PortSet) {
 	s.availability.Lock()
 	defer s.availability.Unlock()
-	s.portsClosed.Store(closed)
+	s.closedPorts.Store(uint32(set))
 	g := s.current.Load()
 	g.services.markRoutes()
 	accept.ClientPorts{Listeners: g.listeners}.Apply()
@@ -225,7 +226,7 @@ func (s *shared) setPortsClosed(closed bool) {
 
 // markRoutes updates the flags that close each route for a withdrawn service or a drain. l.availability must be held.
 func (l *services) markRoutes() {
-	accept.ClientPorts{Listeners: l.listeners}.SetClosed(l.portsClosed.Load())
+	accept.ClientPorts{Listeners: l.listeners}.SetClosed(accept.PortSet(l.closedPorts.Load()))
 	for _, s := range l.list {
 		s.unbind(s.withdrawn.Load())
 		for _, r := range s.routes {

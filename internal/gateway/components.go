@@ -200,7 +200,7 @@ func restoreAdvert(g *Gateway, s *upgrade.Snapshot) {
 	off := slices.DeleteFunc(k.Off, func(ref [2]string) bool { return !g.services.offers(ref[0], ref[1]) })
 	if g.members.Own.Restore(k.State, k.Since, k.Full, off) && k.Drain != nil {
 		g.refuseNew(time.Now().After(k.Drain.LingersUntil))
-		g.setPortsClosed(k.Drain.PortsClosed)
+		g.setClosedPorts(k.Drain.ClosedPorts())
 	}
 }
 

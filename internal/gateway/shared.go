@@ -55,9 +55,9 @@ type shared struct {
 	lifetime *tasks.Group   // lifetime has the tasks that run until Stop.
 	panics   panics.Catcher // panics catches panics in the handlers for operators, probes and other members.
 
-	availability sync.Mutex  // availability is held to decide which services take clients, and while a reload switches generations.
-	refusing     bool        // A drain has closed all routes. It is guarded by availability.
-	portsClosed  atomic.Bool // A drain has closed the client ports. It is written under availability.
+	availability sync.Mutex    // availability is held to decide which services take clients, and while a reload switches generations.
+	refusing     bool          // A drain has closed all routes. It is guarded by availability.
+	closedPorts  atomic.Uint32 // closedPorts is the accept.PortSet that a drain has closed. It is written under availability.
 }
 
 func newShared(o *Options) *shared {

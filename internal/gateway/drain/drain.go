@@ -33,10 +33,10 @@ type Target interface {
 	SetRefusing(bool)
 	// IsRefusing reports whether new sessions are being refused.
 	IsRefusing() bool
-	// SetPortsClosed closes or reopens the ports to which clients connect.
-	SetPortsClosed(bool)
-	// ArePortsClosed reports whether the ports to which clients connect are closed.
-	ArePortsClosed() bool
+	// SetClosedPorts closes a set of the ports to which clients connect, and reopens the others.
+	SetClosedPorts(accept.PortSet)
+	// ClosedPorts returns the set of client ports that are closed.
+	ClosedPorts() accept.PortSet
 }
 
 // A Generation holds the components that a drain acts on. They are built from one configuration, and a reload replaces
@@ -92,7 +92,7 @@ func (d *Drainer) Shutdown(ctx context.Context, progress *report.Bulletin) {
 	}
 	tasks.Pause(ctx, linger)
 	if timeout > 0 && d.LetsCallsFinish() {
-		d.closePorts(ctx, onlyRefusalHelps)
+		d.closeAllPorts(ctx, onlyRefusalHelps)
 	}
 	lingeredUntil := time.Now()
 	// Close the ports before refusing sessions. Otherwise clients that still connect would be dropped instead of trying
@@ -104,13 +104,14 @@ func (d *Drainer) Shutdown(ctx context.Context, progress *report.Bulletin) {
 	timeout -= time.Since(lingeredUntil)
 	d.RefuseNewSessions(ctx)
 	d.CloseIdle(ctx)
+	d.resetVanished()
 	progress.LogStoppingServices()
 	sessions := d.target.OpenSessions()
 	deadline := time.Now().Add(timeout)
 	d.o.Relays.AnnounceStop(deadline, d.LetsCallsFinish())
 	// A client that is asked to reconnect elsewhere may keep reaching this member again. To end that, close the ports
 	// after the time in which all sessions should have left.
-	closePorts := sync.OnceFunc(func() { d.closePorts(ctx, onlyRefusalHelps) })
+	closePorts := sync.OnceFunc(func() { d.closeAllPorts(ctx, onlyRefusalHelps) })
 	portsUntil := time.Now().Add(members.NewDrainSchedule(deadline, sessions).Longest(sessions))
 	done := func(ctx context.Context) bool {
 		onlyRequests := d.hasOnlyRequests(ctx)
@@ -137,6 +138,15 @@ func (d *Drainer) Shutdown(ctx context.Context, progress *report.Bulletin) {
 	g.Listeners.Close()
 	d.o.Log.Info("drained", "sessions", sessions, "closed", max(0, sessions-late), "late", late, "left", d.target.OpenSessions())
 	d.o.Relays.Finish(ctx, deadline)
+}
+
+// resetVanished keeps clients whose hosts no longer answer from holding up the shutdown. They get as much time as a
+// client that does not answer a Close frame.
+func (d *Drainer) resetVanished() {
+	g := d.target.Running()
+	for i, w := range g.Listeners.Workers {
+		w.Loop.Post(func() { g.Listeners.Engine.Loop(i).ResetVanished(g.Config.Gateway.CloseTimeout) })
+	}
 }
 
 // runGuarded runs a background step of a shutdown. It recovers from a panic in the step, so that the shutdown

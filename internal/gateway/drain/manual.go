@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/balance"
+	"github.com/kzfast/kzfast/internal/gateway/listeners/accept"
 	"github.com/kzfast/kzfast/internal/gateway/members"
 	wire "github.com/kzfast/kzfast/internal/gateway/reload/upgrade/gateway"
 	"github.com/kzfast/kzfast/internal/session"
@@ -80,7 +81,7 @@ func (d *Drainer) LetsCallsFinish() bool { return d.target.Running().Config.Gate
 func (d *Drainer) runManual(ctx context.Context, order wire.Drain, following *sync.WaitGroup) {
 	tasks.Pause(ctx, time.Until(order.LingersUntil))
 	if order.MayClosePorts && ctx.Err() == nil {
-		d.closePorts(ctx, order.Finishes)
+		d.closePorts(ctx, d.closablePorts(ctx, order.Finishes))
 		following.Go(func() {
 			_ = d.o.Panics.Run("drain", func() error { d.watchAvailableMembers(ctx, order.Finishes); return nil })
 		})
@@ -134,7 +135,7 @@ func (d *Drainer) Undrain() error {
 	}
 	d.target.SetLeaving(false)
 	d.target.SetRefusing(false)
-	d.target.SetPortsClosed(false)
+	d.target.SetClosedPorts(accept.NoPorts)
 	d.target.Running().Members.Own.Publish(balance.Up)
 	d.target.Running().Tunnels.Drain(false)
 	d.o.Log.Info("drain taken back", "sessions", d.target.OpenSessions())
@@ -203,6 +204,6 @@ func (d *Drainer) Snapshot() *wire.Drain {
 		return nil
 	}
 	k := d.manual.order
-	k.PortsClosed = d.target.ArePortsClosed()
+	k.SetClosedPorts(d.target.ClosedPorts())
 	return &k
 }

@@ -21,50 +21,6 @@ func (d *Drainer) withdraw() {
 	d.target.Running().Tunnels.Drain(true)
 }
 
-// handshakeTime is how long a client gets to complete its handshake if it connected just before the ports closed.
-const handshakeTime = 500 * time.Millisecond
-
-// closePorts closes the client ports if nothing else would send clients to another member, as with DNS round robin. A
-// browser tries the next address after a refused connection, but not after a 503. The ports stay open for emulated
-// WebSockets, which keep making new connections.
-//
-// They also stay open if a load balancer polls /ready, unless finishes is set. That marks a drain in the mode "finish",
-// which has already waited for the load balancer to notice.
-func (d *Drainer) closePorts(ctx context.Context, finishes bool) {
-	g := d.target.Running()
-	if ready, _ := g.Members.AvailablePeers(); ready == 0 || d.target.ArePortsClosed() || g.Tunnels.IsInner() {
-		return
-	}
-	reliesOnPolling := !finishes && g.Members.Own.Probes.IsPolled()
-	if reliesOnPolling || session.HasEmulations(ctx, d.target.Workers()) {
-		return
-	}
-	// Keep the ports of a balancer service open: it still redirects clients, and may be the only one. The exception is
-	// DNS round robin, where the clients that cannot be redirected are better off at the next address.
-	if members.UsesBalancer(g.Config) && !(finishes && members.HasRoundRobinBalancers(ctx, g.Config, d.o.Resolver)) {
-		return
-	}
-	d.target.SetPortsClosed(true)
-	d.o.Log.Info("client ports closed", "reason", "new clients have to try another address")
-	tasks.Pause(ctx, handshakeTime)
-}
-
-// watchAvailableMembers reopens the ports while no other member takes clients, and closes them when one does again. It
-// ends with ctx.
-func (d *Drainer) watchAvailableMembers(ctx context.Context, finishes bool) {
-	for wasLast := false; ctx.Err() == nil; tasks.Pause(ctx, members.DrainInterval) {
-		ready, _ := d.target.Running().Members.AvailablePeers()
-		switch {
-		case ready == 0 && d.target.ArePortsClosed():
-			d.target.SetPortsClosed(false)
-			d.o.Log.Warn("client ports reopened", "reason", "no other member accepts clients")
-		case ready > 0 && wasLast:
-			d.closePorts(ctx, finishes)
-		}
-		wasLast = ready == 0
-	}
-}
-
 // RefuseNewSessions refuses new sessions, and waits for the handshakes in progress. Those include clients that arrived
 // through a reverse tunnel just before the drain.
 func (d *Drainer) RefuseNewSessions(ctx context.Context) {

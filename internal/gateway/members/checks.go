@@ -66,13 +66,17 @@ func checkFloating(ctx context.Context, a *conf.Accept, public, bound []netip.Ad
 }
 
 // HasRoundRobinBalancers reports whether c has balancers, and the host name of each resolves to several hosts (DNS
-// round robin). It waits at most a second for DNS.
+// round robin). It reports false for a balancer that redirects every client, since none of those gains by trying another
+// address. It waits at most a second for DNS.
 func HasRoundRobinBalancers(ctx context.Context, c *conf.Config, names *resolver.Resolver) (found bool) {
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
 	for _, s := range c.Services {
 		if s.Type != "balancer" {
 			continue
+		}
+		if s.Balancer != nil && s.Balancer.Mode == conf.RedirectAll {
+			return false
 		}
 		for _, accept := range s.Accepts {
 			if accept.URI.IsWildcard() {

@@ -60,7 +60,7 @@ type Listeners struct {
 	caFileOf         map[*session.Route]string // of the routes that ask for client certificates
 	binding          sync.Mutex                // guards the listeners of the sockets, and closed; loops never take it
 	closed           bool                      // Close has been called
-	drained          atomic.Bool               // see ClientPorts
+	drained          atomic.Uint32             // a PortSet; see ClientPorts
 	holding          atomic.Bool               // see Upgrade.AvoidHTTP2
 	pacing           pacingLog
 }

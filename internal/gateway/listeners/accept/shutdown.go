@@ -2,11 +2,13 @@ package accept
 
 import (
 	"context"
+	"slices"
 
 	"golang.org/x/sys/unix"
 
 	"github.com/kzfast/kzfast/engine"
 	"github.com/kzfast/kzfast/internal/front"
+	"github.com/kzfast/kzfast/internal/gateway/operators/report"
 	"github.com/kzfast/kzfast/internal/session"
 )
 
@@ -66,9 +68,51 @@ func ResetOnExit(t session.Transport, reset bool) {
 // that inner gateways or operators use are not among them.
 type ClientPorts struct{ *Listeners }
 
-// SetClosed records whether the ports should be closed. A generation that is already listening also needs a call of
-// Apply.
-func (p ClientPorts) SetClosed(closed bool) { p.drained.Store(closed) }
+// A PortSet selects client ports by what they serve. Each set includes the ones before it. Snapshots store the numeric
+// values.
+type PortSet uint32
+
+// These are the sets of ports that a drain can close.
+const (
+	NoPorts      PortSet = iota
+	TCPPorts             // The ports of tcp and ssl accepts.
+	SessionPorts         // Also those that serve only WebSockets and event streams, none of them behind a balancer.
+	AllPorts
+)
+
+// has reports whether k is one of the ports of s.
+func (s PortSet) has(k *socket) bool {
+	switch {
+	case s == NoPorts || !k.isClientPort():
+		return false
+	case s == AllPorts || k.raw != nil:
+		return true
+	}
+	return s == SessionPorts && !slices.ContainsFunc(k.routes, servesWhileDraining) && !k.hasBalancee()
+}
+
+// hasBalancee reports whether a service on k is behind a balancer, so that other members relay clients to k.
+func (k *socket) hasBalancee() bool {
+	for _, p := range k.ports {
+		if slices.ContainsFunc(p.placed, func(a placed) bool { return len(a.service.Balances) > 0 }) {
+			return true
+		}
+	}
+	return false
+}
+
+// Addrs returns the addresses of the ports in set.
+func (p ClientPorts) Addrs(set PortSet) (addrs []string) {
+	for _, k := range p.sockets {
+		if set.has(k) {
+			addrs = append(addrs, report.Address(k.addr))
+		}
+	}
+	return addrs
+}
+
+// SetClosed records which ports should be closed. A generation that is already listening also needs a call of Apply.
+func (p ClientPorts) SetClosed(set PortSet) { p.drained.Store(uint32(set)) }
 
 // Apply closes or reopens the ports of the running generation. Connections stay open.
 func (p ClientPorts) Apply() {
@@ -77,7 +121,7 @@ func (p ClientPorts) Apply() {
 	for _, k := range p.sockets {
 		switch {
 		case !k.isClientPort():
-		case k.listener != nil && p.drained.Load():
+		case k.listener != nil && k.isDrained(p.Listeners):
 			k.withdraw()
 		case k.shut:
 			k.reopenOrRetry(p.Listeners)
@@ -91,7 +135,7 @@ func (k *socket) isWithdrawn(ls *Listeners) bool {
 	return k.raw != nil && k.raw.Unbound.Load() || k.isDrained(ls) || k.retired.Load()
 }
 
-func (k *socket) isDrained(ls *Listeners) bool { return ls.drained.Load() && k.isClientPort() }
+func (k *socket) isDrained(ls *Listeners) bool { return PortSet(ls.drained.Load()).has(k) }
 
 func (k *socket) isClientPort() bool {
 	return !k.udp && !k.meets && !k.hasAdmin && engine.PipeName(k.addr) == ""

@@ -142,7 +142,21 @@ type keptDrain struct {
 	Until         time.Time // Until is when the remaining sessions are closed. Zero means never.
 	Finishes      bool      // Finishes is set if kz:drain.mode is "finish".
 	MayClosePorts bool
-	PortsClosed   bool // PortsClosed records whether the client ports were closed at the time of the snapshot.
+	PortsClosed   bool           // PortsClosed records whether all client ports were closed at the time of the snapshot.
+	SomeClosed    accept.PortSet // SomeClosed has the ports that were closed otherwise.
+}
+
+// SetClosedPorts records the client ports that the drain has closed.
+func (k *keptDrain) SetClosedPorts(set accept.PortSet) {
+	k.PortsClosed, k.SomeClosed = set == accept.AllPorts, set
+}
+
+// ClosedPorts returns the client ports that the drain has closed.
+func (k *keptDrain) ClosedPorts() accept.PortSet {
+	if k.PortsClosed {
+		return accept.AllPorts
+	}
+	return k.SomeClosed
 }
 
 // downEndpoints lists the unhealthy backends of an http.proxy service, so that they get no requests after a binary
