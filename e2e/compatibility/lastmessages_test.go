@@ -62,7 +62,7 @@ func writeUntilClosed(t *testing.T, uri string) (count int) {
 	return count
 }
 
-func TestWithLibrariesWhoseMessagesAreOvertakenByTheBackendsClose(t *testing.T) {
+func TestReleasesDeliverMessagesThatACloseOvertakes(t *testing.T) {
 	t.Parallel()
 	const messages = 100 // four windows
 	for name, program := range map[string]string{"this tree": harness.Kzfast(t), "the latest release": harness.Latest.Program(t)} {
