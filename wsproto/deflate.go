@@ -177,7 +177,7 @@ func (in *inflater) stream(dst []byte, base, end int, grow func([]byte, int) []b
 		}
 		n, err := in.r.Read(room)
 		if n > 0 && len(dst) == end {
-			return dst, &CloseError{CodeTooBig, fmt.Errorf("%d compressed bytes inflate to more than %d", len(in.buf)-len(inflateTail), end-base)}
+			return dst, errInflatesBeyond(len(in.buf)-len(inflateTail), int64(end-base))
 		}
 		dst = dst[:len(dst)+n]
 		if err == io.EOF {

@@ -163,10 +163,53 @@ func TestAcceptDeflate(t *testing.T) {
 	for _, tt := range tests {
 		t.Run(tt.offer, func(t *testing.T) {
 			r := parsed(t, handshake(append([]string{"Sec-WebSocket-Extensions: " + tt.offer}, upgradeLines...)...))
-			if got, ok := AcceptDeflate(r); got != tt.want || ok != (tt.want != "") {
+			offer, ok := AcceptDeflate(r)
+			if got := offer.Answer().String(); ok != (tt.want != "") || ok && got != tt.want {
 				t.Errorf("got %q %v, want %q", got, ok, tt.want)
 			}
 		})
+	}
+}
+
+func TestDeflateOffers(t *testing.T) {
+	const name = deflateName
+	for offer, want := range map[string]string{
+		name:                             name,
+		name + ";client_max_window_bits": name + "; client_max_window_bits",
+		name + `; client_max_window_bits="9"; server_max_window_bits=10`: name + "; server_max_window_bits=10; client_max_window_bits=9",
+		IndependentDeflate: IndependentDeflate,
+		name + "; client_no_context_takeover, " + name: name + "; client_no_context_takeover, " + name,
+		"other, " + name + "; unknown, " + name:        name,
+		"other":                                        "",
+		strings.Repeat(name+", ", 20) + name:           strings.Repeat(name+", ", maxForwardedOffers-1) + name,
+	} {
+		r := parsed(t, handshake(append([]string{"Sec-WebSocket-Extensions: " + offer}, upgradeLines...)...))
+		if got := DeflateOffers(r); got != want {
+			t.Errorf("%s: got %q, want %q", offer, got, want)
+		}
+	}
+}
+
+func TestAnswersToDeflateOffers(t *testing.T) {
+	const browser = deflateName + "; client_max_window_bits"
+	for _, tt := range []struct {
+		offer, params string // An empty offer stands for Handshake.Deflate.
+		want          DeflateTerms
+		fails         bool
+	}{
+		{"", "server_no_context_takeover", DeflateTerms{}, false},
+		{"", "", DeflateTerms{}, true},
+		{"", "server_no_context_takeover; client_max_window_bits=9", DeflateTerms{}, true},
+		{IndependentDeflate, "", DeflateTerms{ServerContext: true, ClientContext: true}, false},
+		{IndependentDeflate, "client_max_window_bits=9", DeflateTerms{}, true},
+		{browser, "server_no_context_takeover; client_max_window_bits=9", DeflateTerms{ClientContext: true, ClientBits: 9}, false},
+		{browser, "unknown", DeflateTerms{}, true},
+	} {
+		h := Handshake{Deflate: tt.offer == "", Offer: tt.offer}
+		err := h.checkTerms([]byte(tt.params))
+		if h.Terms != tt.want || (err != nil) != tt.fails || errors.Is(err, ErrDeflate) != (tt.fails && h.Deflate) {
+			t.Errorf("%+v: got %+v, %v", tt, h.Terms, err)
+		}
 	}
 }
 

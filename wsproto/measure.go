@@ -2,34 +2,50 @@ package wsproto
 
 import (
 	"encoding/binary"
+	"errors"
+	"fmt"
 	"math/bits"
 	"sync"
 )
 
-// Measure reports whether a compressed message, whose payload over all its frames is src, has no more than
-// maxOut bytes, as [Inflate] has it, and whether they are ASCII. It costs a fraction of that, because no content
-// is made: a part that repeats an earlier one has its length alone. ok is false where only [Inflate] can tell.
-// It is safe for any goroutine.
-func Measure(src []byte, maxOut int64) (ascii, ok bool) { return MeasurePaced(src, maxOut, nil) }
-
-// MeasurePaced is [Measure] for a caller who shares its goroutine.
-func MeasurePaced(src []byte, maxOut int64, pause Pause) (ascii, ok bool) {
+// Measure checks a compressed message, whose payload over all its frames is src, without decompressing it. A reference
+// to earlier content states its length, so the exact size needs no window. With hasContext, references may reach into
+// earlier messages.
+//
+// The error is a *CloseError: 1009 if the content passes the limits that [Inflate] has for maxOut, and 1007 if src is
+// not deflate. A message must end with a block (RFC 7692 §7.2.1), or else a receiver that keeps its context would read
+// the next one differently than Measure does. Text is not checked. Measure is safe for any goroutine.
+func Measure(src []byte, maxOut int64, hasContext bool, pause Pause) (err error) {
 	m := measures.Get().(*measure)
 	m.buf = append(append(append(m.buf[:0], src...), flushTail...), make([]byte, 2*8)...)
 	m.end = len(src) + len(flushTail)
-	m.at, m.bits, m.n, m.size, m.high, m.limit = 0, 0, 0, 0, 0, inflateLimit(len(src), maxOut)
+	m.at, m.bits, m.n, m.size, m.streams, m.limit = 0, 0, 0, 0, 0, inflateLimit(len(src), maxOut)
+	if m.history = 0; hasContext {
+		m.history = window
+	}
 	if m.pause, m.last = pause, len(m.buf)-8; pause != nil {
 		m.last = min(m.last, PaceBytes)
 	}
 	for m.block() {
 	}
-	ascii, ok = m.high == 0, m.whole
+	switch {
+	case m.size > m.limit:
+		err = errInflatesBeyond(len(src), m.limit)
+	case !m.whole:
+		err = &CloseError{CodeInvalidPayload, errNotDeflate}
+	}
 	m.whole, m.pause = false, nil
 	if cap(m.buf) > keepBuffer {
 		m.buf = nil
 	}
 	measures.Put(m)
-	return ascii, ok
+	return err
+}
+
+var errNotDeflate = errors.New("compressed message is not valid deflate")
+
+func errInflatesBeyond(compressed int, limit int64) error {
+	return &CloseError{CodeTooBig, fmt.Errorf("%d compressed bytes inflate to more than %d", compressed, limit)}
 }
 
 // A measure reads a deflate stream (RFC 1951) and counts what it would inflate to.
@@ -41,10 +57,12 @@ type measure struct {
 	n     uint   // how many of them
 	size  int64  // so far
 	limit int64
-	high  uint32 // not 0: a byte is not ASCII
-	whole bool   // the stream ends where the message does
-	last  int    // from behind here, eight bytes are read only after advance
+	whole bool // the stream ends where the message does
+	last  int  // from behind here, eight bytes are read only after advance
 	pause Pause
+
+	history int64 // bytes of earlier messages that a match may reach
+	streams int   // final blocks so far
 
 	lengths          [maxLiterals + maxDistances]uint8
 	literals         codes
@@ -69,7 +87,6 @@ type symbol uint32
 
 const (
 	literal symbol = iota << 10
-	highLiteral
 	match
 	endOfBlock
 	kinds = 3 << 10
@@ -174,18 +191,29 @@ func (m *measure) block() bool {
 		return false
 	}
 	m.fill()
-	if final := m.take(1); final == 1 || m.over() {
+	isFinal := m.take(1) == 1
+	if m.over() {
 		return false
 	}
+	ok := false
 	switch m.take(2) {
 	case 0:
-		return m.stored()
+		ok = m.stored()
 	case 1:
-		return m.content(fixedLiterals, fixedDistances)
+		ok = m.content(fixedLiterals, fixedDistances)
 	case 2:
-		return m.dynamic() && m.content(&m.literals, &m.distances)
+		ok = m.dynamic() && m.content(&m.literals, &m.distances)
 	}
-	return false
+	return ok && (!isFinal || m.nextStream())
+}
+
+// nextStream moves past the end of a final block, and reports whether another deflate stream follows in the message
+// (RFC 7692 §7.2.3.4). Senders may omit the empty block that should come next.
+func (m *measure) nextStream() bool {
+	m.take(m.n & 7)
+	m.streams++
+	m.whole = m.at-int(m.n>>3) == m.end-len(flushTail)
+	return !m.whole && m.streams < maxStreams
 }
 
 // stored reads a block that is not compressed. An empty one ends each message.
@@ -196,14 +224,10 @@ func (m *measure) stored() bool {
 	if m.take(16) != n^0xFFFF {
 		return false
 	}
-	from := m.at - int(m.n>>3)
-	to := from + n
+	to := m.at - int(m.n>>3) + n
 	if to >= m.end {
-		m.whole = to == m.end && n == 0 && m.size <= m.limit
+		m.whole = to == m.end && n == 0
 		return false
-	}
-	for _, c := range m.buf[from:to] {
-		m.high |= uint32(c & 0x80)
 	}
 	m.size += int64(n)
 	m.at, m.bits, m.n = to, 0, 0
@@ -234,12 +258,7 @@ func (m *measure) content(literals, distances *codes) bool {
 			size++
 			continue
 		}
-		switch s & kinds {
-		case highLiteral:
-			size++
-			m.high = 1
-			continue
-		case endOfBlock:
+		if s&kinds == endOfBlock {
 			m.bits, m.n, m.at, m.size = bits, n, at, size
 			return !m.over()
 		}
@@ -257,11 +276,12 @@ func (m *measure) content(literals, distances *codes) bool {
 		back := int64(d>>12) + int64(bits&(1<<more-1))
 		bits >>= more
 		n -= uint(extra + d&31 + more)
-		if back > min(size, window) || length > 258 {
+		if back > min(size+m.history, window) || length > 258 {
 			return false
 		}
 		size += length
 	}
+	m.size = size
 	return false
 }
 
@@ -360,9 +380,7 @@ var (
 
 func literalsOf() (s [maxLiterals]symbol) {
 	for i := range 256 {
-		if s[i] = literal; i >= 0x80 {
-			s[i] = highLiteral
-		}
+		s[i] = literal
 	}
 	s[256] = endOfBlock
 	length := 3

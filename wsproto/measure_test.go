@@ -2,6 +2,7 @@ package wsproto
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"strings"
@@ -33,20 +34,77 @@ func packed(t testing.TB, level int, text []byte) []byte {
 	return bytes.TrimSuffix(b.Bytes(), []byte(flushTail))
 }
 
-func ascii(b []byte) bool { return bytes.IndexFunc(b, func(r rune) bool { return r >= 0x80 }) < 0 }
+// measuredCode returns the close code with which Measure refuses a message, or 0.
+func measuredCode(src []byte, limit int64, hasContext bool) Code {
+	if err, ok := errors.AsType[*CloseError](Measure(src, limit, hasContext, nil)); ok {
+		return err.Code
+	}
+	return 0
+}
 
-// measured checks what Measure says of a message against Inflate, and returns whether it knew.
+// measured reports whether Measure accepts a message, which Inflate must then accept too, with the same size.
 func measured(t *testing.T, src []byte, limit int64) bool {
 	t.Helper()
-	plain, ok := Measure(src, limit)
-	if !ok {
+	if measuredCode(src, limit, false) != 0 {
 		return false
 	}
 	out, err := Inflate(nil, src, limit)
-	if err != nil || plain != ascii(out) {
-		t.Fatalf("measured as fine, ASCII %v; it inflates to %d bytes, %v", plain, len(out), err)
+	if n := int64(len(out)); err != nil || n > 1 && measuredCode(src, n-1, false) != CodeTooBig {
+		t.Fatalf("measured as fine; it inflates to %d bytes, %v", len(out), err)
 	}
 	return true
+}
+
+func TestMeasureWithContext(t *testing.T) {
+	text := noise(20_000)
+	var b bytes.Buffer
+	w := testkit.Must(flate.NewWriter(&b, flate.BestCompression))
+	for range 2 {
+		b.Reset()
+		w.Write(text)
+		w.Flush()
+	}
+	repeat := bytes.TrimSuffix(b.Bytes(), []byte(flushTail))
+	for _, tt := range []struct {
+		limit      int64
+		hasContext bool
+		want       Code
+	}{{20_000, true, 0}, {19_999, true, CodeTooBig}, {20_000, false, CodeInvalidPayload}} {
+		if got := measuredCode(repeat, tt.limit, tt.hasContext); got != tt.want {
+			t.Errorf("%+v: got %d for %d bytes", tt, got, len(repeat))
+		}
+	}
+}
+
+func TestMeasureNeedsWholeBlocks(t *testing.T) {
+	const hello, finalHello = "\xf2\x48\xcd\xc9\xc9\x07\x00", "\xf3\x48\xcd\xc9\xc9\x07\x00"
+	for name, tt := range map[string]struct {
+		src  string
+		want Code
+	}{
+		"one block":                      {hello, 0},
+		"a final block":                  {finalHello + "\x00", 0},
+		"a final block without padding":  {finalHello, 0},
+		"an empty final block":           {hello + flushTail + "\x01", 0},
+		"two streams":                    {finalHello + hello, 0},
+		"three streams are too long":     {finalHello + finalHello + hello, CodeTooBig},
+		"many streams":                   {strings.Repeat("\x03\x00", maxStreams) + hello, CodeInvalidPayload},
+		"ends in a compressed block":     {hello[:4], CodeInvalidPayload},
+		"ends in a stored block":         {"\x00\x06\x00\xf9\xffa", CodeInvalidPayload},
+		"a stored block covers the tail": {"\x00\x05\x00\xfa\xffa", CodeInvalidPayload},
+		"nothing":                        {"", CodeInvalidPayload},
+	} {
+		limit := int64(10)
+		if tt.want == CodeInvalidPayload {
+			limit = 1 << 20
+		}
+		if got := measuredCode([]byte(tt.src), limit, true); got != tt.want {
+			t.Errorf("%s: got %d, want %d", name, got, tt.want)
+		}
+	}
+	if got := measuredCode(Deflate(nil, make([]byte, 2*inflateFree)), -1, true); got != CodeTooBig {
+		t.Errorf("beyond the ratio: got %d, want %d", got, CodeTooBig)
+	}
 }
 
 func TestMeasure(t *testing.T) {
@@ -71,10 +129,10 @@ func TestMeasure(t *testing.T) {
 				t.Errorf("%s at level %d: not measured", name, level)
 			}
 			if n := int64(len(text)); n > 1 {
-				if _, ok := Measure(src, n); !ok {
+				if measuredCode(src, n, false) != 0 {
 					t.Errorf("%s at level %d: %d bytes are said to be more", name, level, n)
 				}
-				if _, ok := Measure(src, n-1); ok {
+				if measuredCode(src, n-1, false) != CodeTooBig {
 					t.Errorf("%s at level %d: %d bytes are said to be no more than %d", name, level, n, n-1)
 				}
 			}
@@ -112,8 +170,8 @@ func BenchmarkMeasure(b *testing.B) {
 	b.Run("measure", func(b *testing.B) {
 		b.ReportAllocs()
 		for i := 0; b.Loop(); i++ {
-			if ascii, ok := Measure(messages[i%len(messages)], 1<<20); !ascii || !ok {
-				b.Fatal()
+			if err := Measure(messages[i%len(messages)], 1<<20, false, nil); err != nil {
+				b.Fatal(err)
 			}
 		}
 	})

@@ -16,11 +16,12 @@ func FuzzAcceptDeflate(f *testing.F) {
 		if n, err := r.Parse([]byte("GET / HTTP/1.1\r\nHost: h\r\nSec-WebSocket-Extensions: "+offer+"\r\n\r\n"), http1.Limits{}); n == 0 || err != nil {
 			return
 		}
-		extension, ok := AcceptDeflate(&r)
+		accepted, ok := AcceptDeflate(&r)
+		extension, forwarded := accepted.Answer().String(), DeflateOffers(&r)
 		switch {
-		case !ok && extension != "":
-			t.Errorf("%q: %q without agreement", offer, extension)
-		case ok && extension != deflateAnswer && (extension != deflateAnswerWindow || !strings.Contains(offer, serverBits)):
+		case ok && forwarded == "", !http1.IsValue(forwarded):
+			t.Errorf("%q: forwarded as %q", offer, forwarded)
+		case ok && extension != IndependentDeflate && (extension != IndependentDeflate+"; "+serverBits+"=15" || !strings.Contains(offer, serverBits)):
 			t.Errorf("%q: agreed to %q", offer, extension)
 		case ok && !strings.Contains(offer, deflateName):
 			t.Errorf("%q: agreed without an offer", offer)

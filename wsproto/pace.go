@@ -8,7 +8,7 @@ import (
 // PaceBytes is how many bytes of a compressed message are decoded between two calls of a [Pause].
 const PaceBytes = 64 << 10
 
-// A Pause is a callback that lets the caller of [InflateGrowing] or [MeasurePaced] do other work in the middle of a
+// A Pause is a callback that lets the caller of [InflateGrowing] or [Measure] do other work in the middle of a
 // long message. Returning false abandons the message. A nil Pause is never called.
 //
 // Calls are spaced by compressed bytes rather than decompressed bytes, because even a block of a dozen bytes has

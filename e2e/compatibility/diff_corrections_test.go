@@ -24,6 +24,11 @@ var corrections = map[string][]correction{
 
 // commonCorrections apply to many deployments.
 var commonCorrections = []commonCorrection{{
+	shownBy: "reverse proxy",
+	was:     `backend Sec-Websocket-Extensions: permessage-deflate; server_no_context_takeover; client_no_context_takeover`,
+	is:      `backend Sec-Websocket-Extensions: permessage-deflate`,
+	reason:  "a backend that keeps its compression context got two handshakes",
+}, {
 	shownBy: "untrusted proxies", isForUntrusted: true,
 	was:    `backend X-Forwarded-For: (192.0.2.1, )?198.51.100.7, [\d.]+( \| backend X-Forwarded-Port: 443)?`,
 	is:     `backend X-Forwarded-For: (127.0.0.1|10.0.0.9|10.0.0.100|203.0.113.9)`,

@@ -7,11 +7,8 @@ import (
 	"io"
 	"net"
 	"net/http"
-	"net/http/httptest"
-	"net/http/httputil"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"testing"
 
 	"github.com/gobwas/ws"
@@ -45,7 +42,10 @@ func connectAll(t *testing.T, n int, addr string, uri func(ticket int) string) t
 		case http.StatusForbidden:
 			got.refused++
 		case http.StatusSwitchingProtocols:
-			err = c.Echo("hello")
+			err = c.Send(harness.OpText, []byte("hello"))
+			if err == nil {
+				_, _, err = c.RawFrame() // The echo may be compressed.
+			}
 		default:
 			err = fmt.Errorf("status %d", reply.Status)
 		}
@@ -160,72 +160,56 @@ func startTornado(t *testing.T, r *harness.Rig) (addr string, tornado *harness.P
 	return ip + ":" + port, tornado
 }
 
-func proxyTo(r *harness.Rig, program, backend string) *harness.Member {
-	r.Members[0].Program = program
-	return r.Run(0, harness.Svc("app", "proxy", "ws", "/", "<connect>ws://"+backend+"/</connect>", forwarding))
+// A tornadoRig is a proxy in front of Tornado.
+type tornadoRig struct {
+	*harness.Member
+	tornado *harness.Process
 }
 
-// playTornado sends clients with tickets in the given place through a proxy to Tornado. It also returns the gateway's log.
-func playTornado(t *testing.T, program, ticketPrefix string) (got turnout, log string) {
+func newTornadoRig(t *testing.T, properties ...string) tornadoRig {
 	r := harness.NewRig(t, 1)
 	addr, tornado := startTornado(t, r)
-	m := proxyTo(r, program, addr)
-	got = connectAll(t, 20, m.Addr(), func(ticket int) string { return fmt.Sprint("ws://", m.Addr(), ticketPrefix, ticket) })
-	got.handshakes = strings.Count(tornado.Text(0), "handshake /room")
-	return got, m.Text(0)
+	r.Members[0].Install(harness.Kzfast(t))
+	return tornadoRig{r.Run(0, harness.Svc("app", "proxy", "ws", "/", "<connect>ws://"+addr+"/</connect>", harness.Props(properties...)+forwarding)), tornado}
 }
 
-var ticketPrefixes = map[string]string{"query": "/room?ticket=", "path": "/room/"}
+// play connects 20 clients, whose tickets follow prefix, and counts Tornado's handshakes for them.
+func (r tornadoRig) play(t *testing.T, prefix string) turnout {
+	got := connectAll(t, 20, r.Addr(), func(ticket int) string { return fmt.Sprint("ws://", r.Addr(), prefix, ticket) })
+	got.handshakes = strings.Count(r.tornado.Text(0), "handshake "+prefix)
+	return got
+}
 
-// Tornado ignores the parameters of our offer that have no value, and so keeps its compression context.
-func TestOnlyTheFirstClientsMeetTornadosCompression(t *testing.T) {
+func TestTornadoGetsOneHandshakeForEachClient(t *testing.T) {
 	t.Parallel()
-	for place, refused := range map[string]int{"query": 1, "path": 2} { // It takes two paths to tell their folder.
-		t.Run(place, func(t *testing.T) {
-			got, log := playTornado(t, harness.Kzfast(t), ticketPrefixes[place])
-			if want := (turnout{clients: got.clients, refused: refused, handshakes: got.clients + refused}); got != want {
-				t.Errorf("got %+v, want %+v", got, want)
-			}
-			if n := strings.Count(log, "gets no offer until a reload"); n != 1 {
-				t.Errorf("the log has %d warnings, want 1:\n%s", n, log)
-			}
-		})
+	r := newTornadoRig(t, "kz:handover", "never")
+	for _, prefix := range []string{"/open/", "/room?ticket=", "/room/", "/room-"} {
+		if got, want := r.play(t, prefix), (turnout{clients: 20, handshakes: 20}); got != want {
+			t.Errorf("%s: got %+v, want %+v", prefix, got, want)
+		}
+		r.Reload()
 	}
 }
 
-// One address leads to Tornado and, at /node, to a server that needs compression. Then that server replaces Tornado.
-func TestTornadoCostsOtherServersNoCompression(t *testing.T) {
+func TestTornadoKeepsItsContextThroughAReloadAndAnUpgrade(t *testing.T) {
 	t.Parallel()
-	harness.Need(t, harness.NodeModules)
-	r := harness.NewRig(t, 1)
-	tornado, _ := startTornado(t, r)
-	ip, port := r.Network+".241", harness.Itoa(harness.FreePort())
-	node := harness.Start(t, r.Dir, "node", nil, harness.Installed(t, "node", "nodejs"), harness.Absolute(t, "node/deflate.js"), ip, port)
-	node.WaitFor("listening", 0, harness.Patience)
-	var isReplaced atomic.Bool
-	router := httptest.NewServer(&httputil.ReverseProxy{Rewrite: func(p *httputil.ProxyRequest) {
-		p.Out.URL.Scheme, p.Out.URL.Host = "http", tornado
-		if p.In.URL.Path == "/node" || isReplaced.Load() {
-			p.Out.URL.Host = ip + ":" + port
-		}
-	}})
-	defer router.Close()
-	m := proxyTo(r, harness.Kzfast(t), router.Listener.Addr().String())
-	want := func(target string, status int) {
-		t.Helper()
-		c, reply, err := harness.Knock(harness.Plain, m.Addr(), "ws://"+m.Addr()+target, browserOffer)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if c.Close(); reply.Status != status {
-			t.Errorf("%s: got %d, want %d", target, reply.Status, status)
-		}
+	r := newTornadoRig(t, "kz:handover", "never")
+	c := harness.WithContext(t, r.Member, "/room")
+	c.WantEchoes(t)
+	r.Reload()
+	c.WantEchoes(t)
+	r.Upgrade(harness.Kzfast(t), harness.Kzfast(t))
+	c.WantEchoes(t)
+}
+
+// Tornado ignores the parameters of an offer that have no value, and so keeps its context.
+func TestHandoverDialsTornadoTwiceOnlyOnce(t *testing.T) {
+	t.Parallel()
+	r := newTornadoRig(t, "kz:handover", "restart")
+	if got, want := r.play(t, "/room/"), (turnout{clients: 20, refused: 1, handshakes: 21}); got != want {
+		t.Errorf("got %+v, want %+v", got, want)
 	}
-	want("/open", http.StatusSwitchingProtocols)
-	want("/room?ticket=1", http.StatusForbidden)
-	want("/node", http.StatusSwitchingProtocols)
-	isReplaced.Store(true)
-	m.Reload()
-	want("/open", http.StatusSwitchingProtocols)
-	want("/room", http.StatusSwitchingProtocols)
+	if n := strings.Count(r.Text(0), "dialed again without compression"); n != 1 {
+		t.Errorf("the log has %d warnings, want 1:\n%s", n, r.Text(0))
+	}
 }

@@ -16,7 +16,7 @@ class Echo(WebSocketHandler):
     def prepare(self):
         ticket = self.request.uri
         print("handshake", ticket, flush=True)
-        if ticket in spent and ticket != "/open":
+        if ticket in spent and not ticket.startswith("/open"):
             raise HTTPError(403)
         spent.add(ticket)
 
@@ -28,7 +28,7 @@ class Echo(WebSocketHandler):
 
 
 async def main(ip, port):
-    Application([(r"/room.*|/open", Echo)]).listen(port, ip)
+    Application([(r"/room.*|/open.*", Echo)]).listen(port, ip)
     print("listening", flush=True)
     await asyncio.Event().wait()
 

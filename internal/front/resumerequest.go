@@ -177,10 +177,8 @@ func (r *resumeAttempt) continueSocket(s *resume.Socket) outcome {
 	t, u := req.Client, session.Upgrade{MoveToken: session.MoveToken(req.Head), Progress: websocket.WantsProgress(req.Head)}
 	a := r.handshakeResponse(s.Protocol())
 	if req.route.Compression || s.IsDeflated() {
-		var extension string
-		extension, u.LinkDeflate = wsproto.AcceptDeflate(req.Head)
-		if u.LinkDeflate {
-			a.Extensions = []string{extension}
+		if offer, ok := wsproto.AcceptDeflate(req.Head); ok {
+			u.LinkDeflate, a.Extensions = true, []string{offer.Answer().String()}
 		}
 	}
 	w.Out = a.Append(w.Out[:0], req.Head)

@@ -70,19 +70,26 @@ func (x *exchange) accept(req *request, how session.Arrival, location []byte) ou
 	w, route, head := x.w, req.route, req.Head
 	negotiated := wsx.Negotiate(head, route.extensions())
 	isResumable := req.beginsSocket() && !negotiated.PingPong && negotiated.Idle == 0
-	extension, deflate := "", false
-	offersDeflate := route.Compression || route.BackendCompression
-	if offersDeflate && !negotiated.PingPong { // KAAZING's ping-pong extension needs uncompressed text messages.
-		extension, deflate = wsproto.AcceptDeflate(head)
+	// KAAZING's ping-pong extension needs uncompressed text messages.
+	mayDeflate := (route.Compression || route.BackendCompression) && !negotiated.PingPong
+	terms, deflate := wsproto.DeflateTerms{}, false
+	if mayDeflate {
+		terms, deflate = offerDeflate(req, x.handshake, isResumable)
 	}
-	serviceMayDeflate := !isResumable || route.BackendCompression
-	req.Deflate = deflate && serviceMayDeflate
 	offered := headers.Offered(head)
 	handshake, then := x.negotiateProtocol(req, offered)
 	if handshake == nil {
 		return then
 	}
-	if route.BackendCompression && !handshake.Deflate {
+	beat, u := websocket.Heartbeat(head), &w.upgrade // Fill u in place: a literal would be built on the stack and then copied.
+	u.Terms = wsproto.DeflateTerms{}
+	switch {
+	case handshake.Terms != nil:
+		terms, deflate, req.Deflate = *handshake.Terms, true, true
+		// The gateway reads and removes heartbeats. A server may always forbid the client's context (RFC 7692 §7.1.1.2).
+		terms.ClientContext = terms.ClientContext && beat == nil
+		u.Terms = terms
+	case route.BackendCompression && !handshake.Deflate:
 		deflate, req.Deflate = false, false
 	}
 	own := req.cors
@@ -100,7 +107,7 @@ func (x *exchange) accept(req *request, how session.Arrival, location []byte) ou
 		a.Headers = append(slices.Clip(a.Headers), http1.Field{Name: []byte("Set-Cookie"), Value: handshake.Cookie})
 	}
 	if deflate {
-		a.Extensions = append(a.Extensions, extension)
+		a.Extensions = append(a.Extensions, terms.String())
 	}
 	directives, _ := head.QueryParam(".kl")
 	wantsDirectives := string(directives) == "Y"
@@ -109,7 +116,6 @@ func (x *exchange) accept(req *request, how session.Arrival, location []byte) ou
 	if wantsDirectives {
 		w.Out = wsx.AppendContinue(w.Out)
 	}
-	beat := websocket.Heartbeat(head)
 	if beat != nil && !isResumable {
 		w.Out = wsproto.AppendFrame(w.Out, wsproto.OpText, beat)
 	}
@@ -117,7 +123,6 @@ func (x *exchange) accept(req *request, how session.Arrival, location []byte) ou
 	x.t.Write(w.Out) // Write only queues the 101. The service registers the client before the flush, so the client misses no message.
 
 	req.Since = session.Position(head)
-	u := &w.upgrade // Fill it in place: a literal would be built on the stack and then copied.
 	u.Request, u.Heartbeat, u.MoveToken, u.Extensions, u.Arrival = req.Request, beat, session.MoveToken(head), negotiated, how
 	u.Progress, u.LinkDeflate = websocket.WantsProgress(head), isResumable && deflate
 	early := req.early()
@@ -139,4 +144,24 @@ func (x *exchange) accept(req *request, how session.Arrival, location []byte) ou
 	}
 	x.recycle() // Recycle last, because early may point into a buffer of x.
 	return ended
+}
+
+// offerDeflate notes in req which compression a backend may be offered. It returns the terms on which the gateway would
+// accept the client's offer by itself, and whether it can. pending is the handshake that a backend has got, or nil.
+func offerDeflate(req *request, pending *backendHandshake, isResumable bool) (terms wsproto.DeflateTerms, ok bool) {
+	route := req.route
+	offer, ok := wsproto.AcceptDeflate(req.Head)
+	terms = offer.Answer()
+	req.Deflate = ok && (!isResumable || route.BackendCompression)
+	switch {
+	case isResumable:
+	case route.Forwards:
+		if isAsked := pending != nil && pending.route == route; !isAsked {
+			req.DeflateOffer = wsproto.DeflateOffers(req.Head)
+		}
+	case route.Handshake != nil && offer.ServerContext:
+		// The client is accepted before its backend responds. Allow the context that some backends keep despite the offer.
+		terms.ServerContext, req.DeflateOffer = true, wsproto.IndependentDeflate
+	}
+	return terms, ok
 }

@@ -99,8 +99,8 @@ func TestGoClientCompresses(t *testing.T) {
 	}
 }
 
-// Where client and back end both compress, messages pass as they are. A back end that does not, or not
-// as it was asked to, changes nothing for the client.
+// With kz:ws.compression enabled, messages pass as they are if the backend agrees to compression. Otherwise the
+// gateway compresses them.
 func TestCompressedMessagesPass(t *testing.T) {
 	t.Parallel()
 	const agrees = "permessage-deflate; server_no_context_takeover; client_no_context_takeover"
@@ -110,10 +110,9 @@ func TestCompressedMessagesPass(t *testing.T) {
 	for _, request := range []string{"own", "client"} {
 		for _, tt := range []struct {
 			name, answer string
-			passes       bool
-			asked        int
-		}{{"agrees", agrees, true, 1}, {"agrees with a small window", agrees + "; server_max_window_bits=10", true, 1}, {"declines", "", false, 1}, {"keeps its window", "permessage-deflate", false, 2}} {
+		}{{"agrees", agrees}, {"agrees with a small window", agrees + "; server_max_window_bits=10"}, {"declines", ""}, {"keeps its context", "permessage-deflate"}} {
 			t.Run(request+" "+tt.name, func(t *testing.T) {
+				passes := tt.answer != ""
 				ip := freeport.Loopback("127.0.0.159")
 				at, back := freeport.At(t, ip), freeport.At(t, ip)
 				j := &judge{answer: func(r *http.Request, h http.Header) (int, string) {
@@ -127,11 +126,10 @@ func TestCompressedMessagesPass(t *testing.T) {
 					"<accept-options><ws.maximum.message.size>64k</ws.maximum.message.size><kz:ws.compression>enabled</kz:ws.compression></accept-options>"+
 					"<connect-options><kz:connect.request>"+request+"</kz:connect.request></connect-options></service>")
 				p := openPacker(t, at, "/app")
-				eventually(t, "the back end is asked", func() bool { return j.count() == tt.asked })
 				eventually(t, "the back end has agreed", func() bool {
 					p.says(wsproto.OpText, deflated, 1)
 					_, _, got := p.hears()
-					return bytes.Equal(got, deflated) == tt.passes
+					return bytes.Equal(got, deflated) == passes
 				})
 				for _, fragments := range []int{1, 3} {
 					p.says(wsproto.OpText, deflated, fragments)
@@ -141,15 +139,18 @@ func TestCompressedMessagesPass(t *testing.T) {
 					if packed {
 						got, err = wsproto.Inflate(nil, got, 1<<20)
 					}
-					if op != wsproto.OpText || err != nil || !bytes.Equal(got, text) || !packed || same != tt.passes {
+					if op != wsproto.OpText || err != nil || !bytes.Equal(got, text) || !packed || same != passes {
 						t.Errorf("%sin %d fragments: %d bytes, %v, compressed %v, the same %v", integrity.MarkIf(!bytes.Equal(got, text)), fragments, len(got), err, packed, same)
 					}
 				}
-				// What the service refuses is refused in compressed messages too.
-				for code, bad := range map[wsproto.Code][]byte{
-					wsproto.CodeTooBig:         wsproto.Deflate(nil, make([]byte, 64<<10+1)),
-					wsproto.CodeInvalidPayload: wsproto.Deflate(nil, bytes.Repeat([]byte("\xff"), 100)),
-				} {
+				if n := j.count(); n != 1 {
+					t.Errorf("the backend got %d handshakes, want 1", n)
+				}
+				refused := map[wsproto.Code][]byte{wsproto.CodeTooBig: wsproto.Deflate(nil, make([]byte, 64<<10+1))}
+				if !passes { // Only decompressed text is checked.
+					refused[wsproto.CodeInvalidPayload] = wsproto.Deflate(nil, bytes.Repeat([]byte("\xff"), 100))
+				}
+				for code, bad := range refused {
 					p := openPacker(t, at, "/app")
 					p.says(wsproto.OpText, bad, 1)
 					if op, _, why := p.hears(); op != wsproto.OpClose || len(why) < 2 || wsproto.Code(why[0])<<8|wsproto.Code(why[1]) != code {

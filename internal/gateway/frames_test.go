@@ -1,22 +1,19 @@
 package gateway
 
 import (
-	"bufio"
 	"fmt"
-	"net"
 	"net/http"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/gobwas/ws"
 
-	"github.com/kzfast/kzfast/internal/testutil/testkit"
 	"github.com/kzfast/kzfast/wsproto"
 )
 
-func hasGrace(p framePath) bool    { return p.grace }
-func hasHandover(p framePath) bool { return p.handover }
+func isPlainProxy(p framePath) bool { return !p.grace && !p.handover }
+func hasGrace(p framePath) bool     { return p.grace }
+func hasHandover(p framePath) bool  { return p.handover }
 
 func TestPingsPassEndToEnd(t *testing.T) {
 	t.Parallel()
@@ -191,19 +188,28 @@ func TestBackendCompressionReachesTheClient(t *testing.T) {
 	})
 }
 
-func TestBackendThatRejectsCompressionIsDialedWithout(t *testing.T) {
+// Resumption and handover need independent messages. A backend that cannot send them gets one offer until a reload,
+// whatever the paths of its clients.
+func TestBackendWithoutIndependentMessagesIsDialedWithout(t *testing.T) {
 	t.Parallel()
-	onFramePaths(t, "", nil, func(t *testing.T, r *frameRig) {
-		for range 3 {
-			if client, backend := r.open("/a?strict", deflateOffer); client.deflates || backend.deflates {
-				t.Error("compression was negotiated")
+	onFramePaths(t, "", func(p framePath) bool { return !isPlainProxy(p) }, func(t *testing.T, r *frameRig) {
+		for _, query := range []string{"strict", "terms=permessage-deflate"} {
+			r.offers.Store(0)
+			for i := range 3 {
+				client := r.dial(fmt.Sprint("/", i, "?", query), deflateOffer, "Kz-Session: word")
+				for r.nextBackend().deflates { // Skip the connection that the gateway has given up.
+				}
+				if client.deflates {
+					t.Errorf("%s: compression was negotiated", query)
+				}
 			}
+			if n := r.offers.Load(); n != 1 {
+				t.Errorf("%s: the backend got %d offers, want 1", query, n)
+			}
+			r.commit(r.config("", ""))
 		}
-		if n := r.offers.Load(); n != 1 {
-			t.Errorf("the backend got %d offers, want 1", n)
-		}
-		if client, _ := r.open("/b", deflateOffer); !client.deflates {
-			t.Error("another path has lost compression")
+		if client, _ := r.open("/", deflateOffer); !client.deflates {
+			t.Error("a reload has not restored compression")
 		}
 	})
 }
@@ -211,12 +217,8 @@ func TestBackendThatRejectsCompressionIsDialedWithout(t *testing.T) {
 func TestRejectionForAnotherReasonKeepsCompression(t *testing.T) {
 	t.Parallel()
 	onFramePaths(t, "", nil, func(t *testing.T, r *frameRig) {
-		c := testkit.Must(net.Dial("tcp", r.at))
-		defer c.Close()
-		c.SetDeadline(time.Now().Add(patience))
-		fmt.Fprintf(c, "GET /?bad HTTP/1.1\r\nHost: %s\r\n%s\r\n\r\n", r.at, strings.Join(with(upgradeHeaders, deflateOffer, "Kz-Session: word"), "\r\n"))
-		if res, err := http.ReadResponse(bufio.NewReader(c), nil); err != nil || res.StatusCode != http.StatusBadRequest {
-			t.Fatalf("got %v, %v; want the backend's 400", res, err)
+		if got := r.status("/?bad", deflateOffer, "Kz-Session: word"); got != http.StatusBadRequest {
+			t.Fatalf("got %d, want the backend's 400", got)
 		}
 		if client, _ := r.open("/", deflateOffer); !client.deflates {
 			t.Error("the next client has lost compression")

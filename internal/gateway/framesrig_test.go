@@ -2,6 +2,7 @@ package gateway
 
 import (
 	"bufio"
+	"cmp"
 	"fmt"
 	"io"
 	"net"
@@ -78,12 +79,16 @@ func (r *frameRig) config(properties, acceptOptions string) *conf.Config {
 	if r.handover {
 		properties += "<kz:handover>restart</kz:handover>"
 	}
-	cfg, faults := check.Load(writeConfig(r.t, fmt.Sprintf(
+	return loadKzfastFile(r.t, fmt.Sprintf(
 		"<service><name>app</name><accept>%[1]s://%[2]s/</accept><connect>%[1]s://%[3]s/</connect><type>%[4]s</type>"+
 			"<properties>%[5]s</properties><accept-options>%[6]s</accept-options></service>",
-		scheme, r.at, r.back, r.kind, r.options+properties, acceptOptions)), conf.Options{Kind: conf.KzfastFile})
+		scheme, r.at, r.back, r.kind, r.options+properties, acceptOptions))
+}
+
+func loadKzfastFile(t *testing.T, services string) *conf.Config {
+	cfg, faults := check.Load(writeConfig(t, services), conf.Options{Kind: conf.KzfastFile})
 	if cfg == nil {
-		r.t.Fatal(faults)
+		t.Fatal(faults)
 	}
 	return cfg
 }
@@ -91,7 +96,7 @@ func (r *frameRig) config(properties, acceptOptions string) *conf.Config {
 const deflateOffer = "Sec-WebSocket-Extensions: permessage-deflate; client_max_window_bits"
 
 // acceptBackend agrees to compression unless the client's query is "plain". It rejects the offer if that is "strict", and
-// any handshake if it is "bad".
+// any handshake if it is "bad". A parameter "terms" replaces its answer, which otherwise repeats the offer.
 func (r *frameRig) acceptBackend(c net.Conn) {
 	e := &frameEnd{t: r.t, Conn: c, in: bufio.NewReader(c)}
 	req, err := http.ReadRequest(e.in)
@@ -100,7 +105,7 @@ func (r *frameRig) acceptBackend(c net.Conn) {
 		return
 	}
 	offer := req.Header.Get("Sec-WebSocket-Extensions")
-	if offer != "" {
+	if e.extensions = offer; offer != "" {
 		r.offers.Add(1)
 	}
 	if req.URL.RawQuery == "bad" || offer != "" && req.URL.RawQuery == "strict" {
@@ -110,7 +115,8 @@ func (r *frameRig) acceptBackend(c net.Conn) {
 	head := fmt.Sprintf("HTTP/1.1 101 OK\r\nUpgrade: websocket\r\nConnection: Upgrade\r\nSec-WebSocket-Accept: %s\r\n",
 		wsproto.AppendAccept(nil, []byte(req.Header.Get("Sec-WebSocket-Key"))))
 	if offer != "" && req.URL.RawQuery != "plain" {
-		head, e.deflates = head+"Sec-WebSocket-Extensions: "+offer+"\r\n", true
+		terms := cmp.Or(req.URL.Query().Get("terms"), strings.TrimSuffix(offer, "; client_max_window_bits"))
+		head, e.deflates = head+"Sec-WebSocket-Extensions: "+terms+"\r\n", true
 	}
 	io.WriteString(c, head+"\r\n")
 	r.backends <- e
@@ -139,8 +145,19 @@ func (r *frameRig) dial(target string, lines ...string) *frameEnd {
 	if err != nil || res.StatusCode != http.StatusSwitchingProtocols {
 		r.t.Fatalf("got %v, %v; want 101", res, err)
 	}
-	e.deflates = res.Header.Get("Sec-WebSocket-Extensions") != ""
+	e.extensions = res.Header.Get("Sec-WebSocket-Extensions")
+	e.deflates = e.extensions != ""
 	return e
+}
+
+// status returns the status of the response to a handshake.
+func (r *frameRig) status(target string, lines ...string) int {
+	r.t.Helper()
+	c := testkit.Must(net.Dial("tcp", r.at))
+	defer c.Close()
+	c.SetDeadline(time.Now().Add(patience))
+	fmt.Fprintf(c, "GET %s HTTP/1.1\r\nHost: %s\r\n%s\r\n\r\n", target, r.at, strings.Join(with(upgradeHeaders, lines...), "\r\n"))
+	return testkit.Must(http.ReadResponse(bufio.NewReader(c), nil)).StatusCode
 }
 
 // open returns both ends of a WebSocket, which is resumable if the path has grace. Each side has sent one message.
@@ -180,6 +197,7 @@ type frameEnd struct {
 	net.Conn
 	in                 *bufio.Reader
 	isClient, deflates bool
+	extensions         string // extensions is the header that this end has received.
 }
 
 func (e *frameEnd) sendFrame(f ws.Frame) {

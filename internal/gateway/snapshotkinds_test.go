@@ -150,6 +150,9 @@ func (g *generator) webSocket(receiver any) *websocket.WebSocketSnapshot {
 // echoWebSocket is for a service that forwards no Close frame, so its answer is due as soon as the client's has come.
 func (g *generator) echoWebSocket(receiver any) *websocket.WebSocketSnapshot {
 	k := g.webSocket(receiver)
+	if k.Deflate != nil { // only a backend can read messages with context
+		k.Deflate.Terms.ClientContext = false
+	}
 	if c := k.Closing; c != nil && c.Own.Code == 0 {
 		c.Own = c.Peer
 	}

@@ -41,10 +41,21 @@ type Dialing struct {
 	Redirected func(w *Worker, from netip.AddrPort, location string, then func(to DialInfo, d *Dialing))
 	// Withholds reports whether a header of a redirected handshake must not reach this server. It is nil if all may.
 	Withholds func(http1.Field) bool
-	// Offers remembers the backend's answers to offers of compression. If it is nil, every handshake may make one.
-	Offers *CompressionOffers
+	// CannotDeflate is set once the backend has failed to agree to independently compressed messages; see
+	// [Dialing.PauseDeflate]. OnDeflatePause, if not nil, is then called with the reason.
+	CannotDeflate  atomic.Bool
+	OnDeflatePause func(reason string)
 	// DefaultRequest caches the request of a handshake that has nothing of its client's. It is nil until the first one.
 	DefaultRequest atomic.Pointer[RequestTemplate]
+}
+
+// PauseDeflate records that the backend had to be dialed again without an offer of compression. Resumption and handover
+// need messages that can be decompressed by themselves, so a backend that keeps its context, or refuses only that offer
+// with 400, gets a second handshake. It then gets no such offer until the next reload, which creates a new Dialing.
+func (d *Dialing) PauseDeflate(reason string) {
+	if !d.CannotDeflate.Swap(true) && d.OnDeflatePause != nil {
+		d.OnDeflatePause(reason)
+	}
 }
 
 // A RequestTemplate is an encoded handshake request without the value of its Sec-WebSocket-Key.

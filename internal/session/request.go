@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
+	"github.com/kzfast/kzfast/wsproto"
 	"github.com/kzfast/kzfast/wsproto/wsx"
 )
 
@@ -43,13 +44,20 @@ type Request struct {
 	// The remaining fields are set only for a request that opens a session.
 	Protocols    []string  // Protocols are the subprotocols that a backend may choose from, in the client's order.
 	Protocol     string    // Protocol is the negotiated subprotocol, or "".
-	Deflate      bool      // The client has negotiated permessage-deflate.
 	Since        []byte    // Since is the client's last position in a feed, or nil if it has not asked for [Positions].
 	Owners       []*Route  // Owners are the other routes whose logins and limits apply. It is usually nil.
 	Target       Target    // Target is the requested host and path, or empty for the accept URI itself.
 	WaitingSince time.Time // WaitingSince is when the client began to wait for a [HandshakeFunc], possibly in the previous process. Zero means now.
 	Begun        any       // Begun is the state that the service returned in [HandshakeResponse].Begun, or nil.
 	Kaazing      bool      // The client used KAAZING's extended handshake, and expects the close codes of KAAZING Gateway.
+
+	Compression
+}
+
+// Compression describes the permessage-deflate of a [Request] that opens a WebSocket.
+type Compression struct {
+	Deflate      bool   // The client has negotiated permessage-deflate.
+	DeflateOffer string // DeflateOffer, if set, is an offer for a backend. The client can take any answer to it.
 }
 
 // Claims records what the sender of a [Request] has stated without proof.
@@ -86,7 +94,8 @@ type Upgrade struct {
 	Extensions wsx.Extensions // Extensions are the negotiated extensions of KAAZING Gateway.
 	Arrival    Arrival
 
-	LinkDeflate bool // LinkDeflate enables compression on the connection of a resumable client. Request.Deflate then refers to its backend.
+	Terms       wsproto.DeflateTerms // Terms are those of permessage-deflate if the client's backend has set them.
+	LinkDeflate bool                 // LinkDeflate enables compression on the connection of a resumable client. Request.Deflate then refers to its backend.
 }
 
 // A HandshakeFunc forwards the handshake r of a client to a backend. respond is called later, on the loop of w, unless
@@ -108,10 +117,11 @@ type HandshakeResponse struct {
 	Fields   []http1.Field // Fields are the header fields to send to the client.
 	Cookie   []byte        // Cookie is the Set-Cookie value of the gateway's own sticky cookie in a 101, or nil.
 	Body     []byte
-	Protocol string     // Protocol is the subprotocol that the backend has chosen.
-	Deflate  bool       // The backend has agreed to permessage-deflate.
-	Begun    any        // Begun is the service's state, which Service.Open gets back in [Request].Begun.
-	Backend  BackendUse // Backend describes the connection attempts for the access log.
+	Protocol string                // Protocol is the subprotocol that the backend has chosen.
+	Deflate  bool                  // The backend has agreed to permessage-deflate.
+	Terms    *wsproto.DeflateTerms // Terms are the backend's answer to the client's own offer of permessage-deflate, or nil.
+	Begun    any                   // Begun is the service's state, which Service.Open gets back in [Request].Begun.
+	Backend  BackendUse            // Backend describes the connection attempts for the access log.
 
 	FromBackend bool // The rejection is the backend's own, so no error page replaces it.
 }

@@ -88,23 +88,18 @@ func (d *Dialer) DialContext(ctx context.Context, to session.DialInfo) (net.Conn
 // Dialing returns the WebSocket options for the backend u of c, which follow up to the given number of redirects. It
 // returns nil if u is not a WebSocket URI. It is called while the generation is built.
 func (d *Dialer) Dialing(u conf.URI, c *conf.Service, redirects int) *session.Dialing {
-	how := d.dialing(u, c, redirects)
+	how, log := d.dialing(u, c, redirects), d.Log
 	if how != nil {
-		how.Offers = d.compressionOffers(u)
+		how.OnDeflatePause = func(reason string) {
+			log.Warn("backend dialed again without compression", "event", "backend.compression_paused", "uri", u.String(), "reason", reason,
+				"effect", "WebSockets with resumption or handover get no compression until a reload",
+				"remedy", "have the backend accept server_no_context_takeover, or set <kz:ws.compression> to disabled")
+		}
 	}
 	return how
 }
 
-// compressionOffers returns an empty record of how the backend u answers offers of compression.
-func (d *Dialer) compressionOffers(u conf.URI) *session.CompressionOffers {
-	log := d.Log
-	return &session.CompressionOffers{OnPause: func(reason string) {
-		log.Warn("backend dialed again without compression", "event", "backend.compression_paused", "uri", u.String(),
-			"reason", reason, "remedy", "turn compression off in the backend, or set <kz:ws.compression> to disabled")
-	}}
-}
-
-// dialing is Dialing without a record of compression, which the target of a redirect does not need.
+// dialing is Dialing without the warning about compression, which the target of a redirect does not need.
 func (d *Dialer) dialing(u conf.URI, c *conf.Service, redirects int) *session.Dialing {
 	if u.Scheme != "ws" && u.Scheme != "wss" {
 		return nil

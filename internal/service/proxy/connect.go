@@ -192,8 +192,8 @@ func (p *pair) dialWebSocket(d *session.Dialing, to session.DialInfo) session.Di
 	if isPlain {
 		return websocket.Dial(p.w, to, d, p.protocol, p)
 	}
-	mayCompress := p.handover == nil || p.s.o.BackendCompression
-	h := &wsproto.Handshake{Deflate: p.deflate && mayCompress}
+	h := new(wsproto.Handshake)
+	offerDeflate(p, h)
 	var request *clientRequest
 	if p.handshake != nil {
 		request, h.Protocols = p.handshake.clientRequest, p.handshake.protocols
@@ -211,6 +211,19 @@ func (p *pair) dialWebSocket(d *session.Dialing, to session.DialInfo) session.Di
 		h.Protocols = []string{p.protocol}
 	}
 	return websocket.DialHandshake(p.w, to, d, h, p)
+}
+
+// offerDeflate adds an offer of compression to the backend's handshake h. Resumption and handover may begin at any
+// message, so they insist on independent messages. For any other client, the backend chooses the terms.
+func offerDeflate(p *pair, h *wsproto.Handshake) {
+	q := p.handshake
+	if q != nil && p.handover == nil {
+		h.Offer = q.offer
+	}
+	if q != nil {
+		q.passesOffer = q.forwards && h.Offer != ""
+	}
+	h.Deflate = h.Offer == "" && p.deflate && p.s.o.BackendCompression
 }
 
 // onDialError handles a failure to connect or a rejected handshake, usually by trying another endpoint.

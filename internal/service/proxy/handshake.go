@@ -20,6 +20,7 @@ import (
 type handshake struct {
 	*clientRequest                                  // The clientRequest is nil if no part of the client's request is forwarded.
 	protocols      []string                         // protocols are the subprotocols to offer. It is nil once the client has been told one.
+	offer          string                           // offer is the offer of compression that [session.Compression].DeflateOffer allows, or "".
 	client         netip.AddrPort                   // client is the address of the waiting client.
 	respond        func(*session.HandshakeResponse) // respond answers the client. It is nil once that has been done.
 	since          time.Duration                    // since is when the client began to wait, by [clock].
@@ -28,8 +29,9 @@ type handshake struct {
 
 	rewrite func(*upstream.Lease, *http1.Response) []http1.Field // rewrite applies the HTTP proxy's header rules to the response. It may be nil.
 
-	cookie   upstream.CookieRequest
-	forwards bool // The client's request goes to the backend, and the backend's response to the client.
+	cookie      upstream.CookieRequest
+	passesOffer bool // The backend has got the client's own offer of compression.
+	forwards    bool // The client's request goes to the backend, and the backend's response to the client.
 }
 
 // CanForwardHandshake reports whether every backend has a WebSocket handshake, whose response
@@ -45,7 +47,7 @@ func haveHandshakes(targets []Target) bool {
 // the gateway's own sticky cookie, which names the backend, the client waits for backends of any kind.
 func (s *Service) ForwardHandshake(w *session.Worker, r *session.Request, respond func(*session.HandshakeResponse)) (cancel func()) {
 	client := r.Client.RemoteAddr()
-	q := &handshake{clientRequest: s.clientRequestOf(client, r), protocols: r.Protocols, client: client, respond: respond, forwards: s.o.Forwarding.Client}
+	q := &handshake{clientRequest: s.clientRequestOf(client, r), protocols: r.Protocols, offer: r.DeflateOffer, client: client, respond: respond, forwards: s.o.Forwarding.Client}
 	q.since = clock()
 	if !r.WaitingSince.IsZero() {
 		q.since -= max(time.Since(r.WaitingSince), 0)
@@ -85,11 +87,11 @@ func (p *pair) acceptFirstProtocol() {
 	if !p.awaitsResponse() {
 		return
 	}
-	request := p.handshake.clientRequest
+	request, offer := p.handshake.clientRequest, p.handshake.offer
 	p.handshake.response = p.handshake.ownResponse(p)
 	hasBegun := p.respond()
-	if hasBegun && request != nil {
-		p.handshake = &handshake{clientRequest: request} // Keep the request, in case another backend has to be dialed.
+	if hasBegun && (request != nil || offer != "") {
+		p.handshake = &handshake{clientRequest: request, offer: offer} // Keep the request, in case another backend has to be dialed.
 	}
 }
 
@@ -239,7 +241,11 @@ func appendAffinityCookie(fields []http1.Field, f http1.Field, lease *upstream.L
 func (p *pair) respond() (begins bool) {
 	respond := p.handshake.respond
 	p.handshake.respond = nil
-	p.handshake.response.Backend, p.handshake.response.Deflate = p.handshake.backend, websocket.Deflates(p.backend)
+	terms, deflates := websocket.DeflateTerms(p.backend)
+	p.handshake.response.Backend, p.handshake.response.Deflate = p.handshake.backend, deflates
+	if deflates && p.handshake.passesOffer {
+		p.handshake.response.Terms = new(terms)
+	}
 	respond(p.handshake.response)
 	begins = p.handshake == nil
 	p.handshake = nil

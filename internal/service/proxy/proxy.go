@@ -71,7 +71,7 @@ type Options struct {
 	Outcomes *outcomes.Recorder // Outcomes, if not nil, records for the balancers whether sessions start successfully.
 	// ForwardEmptyClose passes a Close frame without a code on as it is, instead of 1000.
 	ForwardEmptyClose bool
-	// BackendCompression offers a client's permessage-deflate to backends even if clients may move between backends.
+	// BackendCompression asks backends to compress the messages of clients with resumption or handover too.
 	BackendCompression bool
 	// Upstream says how a client's backend is chosen.
 	Upstream upstream.Options
@@ -148,8 +148,8 @@ func (s *Service) Open(ch session.Channel, o *session.Request) session.Receiver 
 	}
 	p := &pair{s: s, w: ch.Worker(), client: ch, protocol: o.Protocol, isKaazing: o.Kaazing, deflate: o.Deflate}
 	client := ch.RemoteAddr()
-	if q := s.clientRequestOf(client, o); q != nil {
-		p.handshake = &handshake{clientRequest: q}
+	if q := s.clientRequestOf(client, o); q != nil || o.DeflateOffer != "" {
+		p.handshake = &handshake{clientRequest: q, offer: o.DeflateOffer}
 	}
 	p.init(client, o)
 	ch.SetHighWater(s.o.MaxPending)
@@ -214,7 +214,7 @@ func clock() time.Duration { return runclock.Since(epoch) }
 func (s *Service) Preview(w *session.Worker, r *session.Request) upstream.Preview {
 	client := r.Client.RemoteAddr()
 	p := &pair{s: s, w: w, protocol: r.Protocol, deflate: r.Deflate}
-	p.handshake = &handshake{clientRequest: s.clientRequestOf(client, r), protocols: r.Protocols}
+	p.handshake = &handshake{clientRequest: s.clientRequestOf(client, r), protocols: r.Protocols, offer: r.DeflateOffer}
 	p.init(client, r)
 	to := s.upstreams.Preview(p.lease.Request())
 	if d := s.o.Targets[to.Backend].WebSocket; d != nil {

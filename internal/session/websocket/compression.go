@@ -6,21 +6,30 @@ import (
 	"github.com/kzfast/kzfast/wsproto"
 )
 
-// A compression is the permessage-deflate state of one session (RFC 7692). There is no context takeover, so it holds no
-// buffers between messages.
+// A compression is the permessage-deflate state of one client (RFC 7692). It holds no buffers between messages: only the
+// client and its backend keep a context, and messages with context pass through unchanged.
 type compression struct {
 	limits  wsproto.Limits  // limits are the route's limits, with RSV1 allowed.
 	message *buffers.Buffer // message buffers an incoming compressed message until it is complete.
 	job     *inflation      // job decompresses long messages. It is nil until the first one arrives.
 	op      wsproto.Opcode
+	terms   wsproto.DeflateTerms // terms are the zero value unless the backend has set them.
 	out     deflating
 	passes  bool // The receiver accepts compressed messages as they are.
 }
 
-func newCompression(o *session.Options) *compression {
-	c := &compression{limits: o.Limits, out: deflating{off: o.Plain}}
-	c.limits.RSV1 = true
+func newCompression(o *session.Options, terms wsproto.DeflateTerms) *compression {
+	c := &compression{terms: terms}
+	c.applyOptions(o)
 	return c
+}
+
+// applyOptions applies a route's options. The gateway compresses nothing itself if that would disturb the backend's
+// context, or need a larger window than the client has.
+func (c *compression) applyOptions(o *session.Options) {
+	c.limits, c.passes = o.Limits, false
+	c.limits.RSV1 = true
+	c.out.off = o.Plain || c.terms.ServerContext || c.terms.HasSmallWindow()
 }
 
 // receive collects the frames of a compressed message, and delivers it whole: decompressed, unless the receiver
@@ -60,17 +69,21 @@ func (c *compression) inflateNow(s *Conn, f *wsproto.Frame, op wsproto.Opcode, d
 	}
 }
 
-// mayPass reports whether messages may be delivered to the receiver of s still compressed.
+// mayPass reports whether messages may be delivered to the receiver of s still compressed. Messages with context
+// always are, because the gateway cannot decompress them.
 func (c *compression) mayPass(s *Conn) bool {
-	return c.passes && s.heartbeat() == nil
+	return c.terms.ClientContext || c.passes && s.heartbeat() == nil
 }
 
 // decode validates a compressed message, and returns its content in a pooled buffer, which the caller must release
-// even after an error. The buffer is nil if the message can be forwarded without being decompressed.
+// even after an error. The buffer is nil if the message is forwarded compressed. Then only its size is checked, and the
+// backend checks its UTF-8.
 func (c *compression) decode(s *Conn, op wsproto.Opcode, deflated []byte, pause wsproto.Pause) (*buffers.Buffer, error) {
-	if c.mayPass(s) && c.isKnownValid(op, deflated, pause) && c.mayPass(s) {
-		// mayPass is checked twice, because the receiver may have changed while isKnownValid yielded to the event loop.
-		return nil, nil
+	if c.mayPass(s) {
+		// mayPass is checked again, because the receiver may have changed while Measure yielded to the event loop.
+		if err := wsproto.Measure(deflated, c.limits.MaxMessage, c.terms.ClientContext, pause); err != nil || c.mayPass(s) {
+			return nil, err
+		}
 	}
 	out, err := c.inflate(deflated, pause)
 	if err == nil && op == wsproto.OpText && !c.limits.NoUTF8 && !wsproto.ValidText(out.B) {
@@ -112,26 +125,37 @@ func (c *compression) inflate(deflated []byte, pause wsproto.Pause) (*buffers.Bu
 	return out, err
 }
 
-// isKnownValid reports whether a compressed message is certain to pass the size and UTF-8 checks, without decompressing
-// it into memory.
-func (c *compression) isKnownValid(op wsproto.Opcode, deflated []byte, pause wsproto.Pause) bool {
-	ascii, ok := wsproto.MeasurePaced(deflated, c.limits.MaxMessage, pause)
-	passesUTF8Check := ascii || op != wsproto.OpText || c.limits.NoUTF8
-	return ok && passesUTF8Check
-}
-
 // PassDeflated makes a client's connection deliver its messages still compressed if the backend connection has
 // negotiated compression too. Backend connections need no such call, because they never decompress.
 func PassDeflated(client, backend session.Channel) {
-	if n := Of(client); n != nil && !n.IsLink() && n.extra != nil && n.extra.deflate != nil {
-		n.extra.deflate.passes = Deflates(backend)
+	n := Of(client)
+	if n == nil || n.IsLink() || n.extra == nil || n.extra.deflate == nil {
+		return
+	}
+	c := n.extra.deflate
+	terms, deflates := DeflateTerms(backend)
+	c.passes = deflates
+	if terms.ServerContext { // A client that was accepted before its backend responded has no terms yet.
+		c.terms.ServerContext, c.out.off = true, true
 	}
 }
 
-// Deflates reports whether a backend connection, which may be nil, has negotiated permessage-deflate.
-func Deflates(backend session.Channel) bool {
+// DeflateTerms reports whether a backend connection, which may be nil, has negotiated permessage-deflate. terms are its
+// answer to [wsproto.Handshake].Offer, and otherwise the zero value.
+func DeflateTerms(backend session.Channel) (terms wsproto.DeflateTerms, deflates bool) {
 	s := Of(backend)
-	return s != nil && s.isBackend() && s.extra.dialed.deflates
+	if s == nil || !s.isBackend() {
+		return terms, false
+	}
+	return s.extra.dialed.terms, s.extra.dialed.deflates
+}
+
+// evictIfUnreadable closes a client that compresses with context if its proxy has been replaced by another type of
+// service, for which its messages would have to be decompressed.
+func evictIfUnreadable(s *Conn) {
+	if x := s.extra; x != nil && x.deflate != nil && x.deflate.terms.ClientContext && s.recv.Pair() == nil && !s.Discards() {
+		s.Evict()
+	}
 }
 
 func (c *compression) release() {

@@ -64,7 +64,7 @@ func (s *Conn) begin(u *session.Upgrade) {
 	r := s.Route()
 	s.Worker().RecordArrival(s, u)
 	if u.Deflate {
-		s.ensureExtra().deflate = newCompression(&r.Options)
+		s.ensureExtra().deflate = newCompression(&r.Options, u.Terms)
 	}
 	if u.Extensions.PingPong || u.Extensions.Idle > 0 {
 		s.ensureExtra().ext = &extension{granted: u.Extensions, lastWrite: s.Worker().Ticks()}

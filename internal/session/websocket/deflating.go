@@ -10,7 +10,7 @@ import (
 // fragments leaves in parts, each compressed by itself: what has left is not
 // needed for the next. So no more than a part is held, and nothing between messages.
 type deflating struct {
-	off     bool            // see Options.Plain
+	off     bool            // see compression.applyOptions
 	begun   bool            // the message under way is compressed, as far as it has left
 	inFrame bool            // the service has sent a part of a frame of that message, and not its end
 	part    *buffers.Buffer // beginning of its next part; nil for none

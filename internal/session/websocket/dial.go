@@ -18,11 +18,12 @@ import (
 // A dialed is the state of a WebSocket to a backend, in which the gateway has the client's role (RFC 6455 §4.1, §5.3).
 type dialed struct {
 	*session.Dialing
-	handshake *wsproto.Handshake // handshake is the handshake in progress. It is nil once the backend has accepted it.
-	offer     *offer             // offer is nil unless the handshake in progress has offered compression.
-	cause     error              // cause is why the connection has ended; see [session.Dialed].
-	mask      [4]byte            // mask is the masking key of the data frame that is being sent in chunks.
-	// deflates is set if the backend has negotiated permessage-deflate, without context takeover.
+	handshake *wsproto.Handshake   // handshake is the handshake in progress. It is nil once the backend has accepted it.
+	offer     *offer               // offer is nil unless the handshake in progress has asked for independently compressed messages.
+	cause     error                // cause is why the connection has ended; see [session.Dialed].
+	mask      [4]byte              // mask is the masking key of the data frame that is being sent in chunks.
+	terms     wsproto.DeflateTerms // terms are the backend's answer to [wsproto.Handshake].Offer. An upgrade does not save them.
+	// deflates is set if the backend has negotiated permessage-deflate.
 	deflates bool
 	reached  bool // The backend has accepted the connection.
 
@@ -33,15 +34,12 @@ type dialed struct {
 	hasBareEOF         bool // The backend has sent a FIN between messages, without a Close frame.
 }
 
-// An offer tracks the request for permessage-deflate in a backend handshake. After a redirect, its outcome is still
-// recorded for the configured backend and the original target, because the next client's handshake begins there.
+// An offer tracks a request for independently compressed messages, which may take a second handshake; see
+// [session.Dialing.PauseDeflate].
 type offer struct {
-	record    *session.CompressionOffers
-	target    string
+	first     *session.Dialing // first is the configured backend. Even after a redirect, the next client begins there.
 	to        session.DialInfo // to is where to dial again without the offer.
 	isRefused bool             // The backend rejected the offer with 400, and the retry without it is pending.
-	// isUnusable says that the backend accepted the offer on terms that we cannot use, and the retry is pending.
-	isUnusable bool
 }
 
 // These decoder limits apply to the messages of a backend. They set no maximum size, which the receiving client may
@@ -67,8 +65,8 @@ func Dial(w *session.Worker, to session.DialInfo, d *session.Dialing, protocol s
 }
 
 // DialHandshake is like [Dial], but sends the caller's handshake. Its Target (with Host) and its Headers, if set,
-// replace the defaults. If it offers Deflate, recv gets messages still compressed, and may send compressed ones if
-// [Deflates] reports true.
+// replace the defaults. If the backend agrees to compression (see [DeflateTerms]), recv gets messages still compressed,
+// and may send compressed ones.
 func DialHandshake(w *session.Worker, to session.DialInfo, d *session.Dialing, hs *wsproto.Handshake, recv session.Receiver) *Conn {
 	s := newBackendConn(w, hs, recv)
 	s.dial(w, to, d)
@@ -99,12 +97,12 @@ func (s *Conn) dial(w *session.Worker, to session.DialInfo, d *session.Dialing) 
 		hs.Host, hs.Target = d.Host, d.Target
 	}
 	hs.Key, s.extra.dialed.reached = newKey(w), false
-	hs.Deflate = hs.Deflate && d.Offers.Allows(hs.Target, w.Loop.Now())
+	hs.Deflate = hs.Deflate && !d.CannotDeflate.Load()
 	connectTimeout := cmp.Or(d.ConnectTimeout, session.DialTimeout)
 	to.Timeout = connectTimeout
 	if hs.Deflate {
 		if s.extra.dialed.offer == nil {
-			s.extra.dialed.offer = &offer{record: d.Offers, target: hs.Target}
+			s.extra.dialed.offer = &offer{first: d}
 		}
 		s.extra.dialed.offer.to = to.WithoutPacing()
 	}
@@ -210,9 +208,6 @@ func (h handshake) Data(p []byte) {
 	if err == nil && h.redirected(r) {
 		return
 	}
-	if err == nil && d.offer != nil && d.offer.isUnusable && isClientsFault(r.Status) {
-		d.offer.record.NoteSpent(d.offer.target)
-	}
 	if err == nil && r.Status == http.StatusBadRequest && d.handshake.Deflate {
 		d.offer.isRefused = true
 		h.redialWithoutDeflate()
@@ -227,8 +222,7 @@ func (h handshake) Data(p []byte) {
 		protocol, err = d.handshake.Check(r)
 	}
 	if errors.Is(err, wsproto.ErrDeflate) {
-		d.offer.isUnusable = true
-		d.offer.record.NoteUnusable(d.offer.target, s.Worker().Loop.Now())
+		d.offer.first.PauseDeflate("it keeps its compression context, or sets other terms than were offered")
 		h.redialWithoutDeflate()
 		return
 	}
@@ -241,9 +235,9 @@ func (h handshake) Data(p []byte) {
 		c.HandshakeAccepted(r, protocol)
 	}
 	if d.offer != nil && d.offer.isRefused { // the retry succeeded, so the offer caused the 400, not the client
-		d.offer.record.NoteRefused(d.offer.target, s.Worker().Loop.Now())
+		d.offer.first.PauseDeflate("it answers the offer with 400")
 	}
-	d.deflates = d.handshake.Deflated
+	d.deflates, d.terms = d.handshake.Deflated, d.handshake.Terms
 	d.handshake, d.offer = nil, nil
 	greeting := bytes.Clone(p[n:]) // The receiver may resume another connection, which reuses the read buffer.
 	s.returnIncoming(s.loop())
@@ -262,12 +256,6 @@ func (h handshake) hold(p []byte) {
 		h.borrowIncoming(h.loop())
 	}
 	h.in.held = buffers.Append(nil, p)
-}
-
-// isClientsFault reports whether status turns the client away, as a 403 or a redirect to a login page does. A 429 says
-// only that the second handshake came too soon.
-func isClientsFault(status int) bool {
-	return status != http.StatusSwitchingProtocols && status != http.StatusTooManyRequests && status < http.StatusInternalServerError
 }
 
 // refused passes a response other than 101 to the receiver, and reports whether the receiver wants more of its body.

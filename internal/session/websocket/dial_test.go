@@ -4,7 +4,6 @@ import (
 	"net/netip"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/testutil/sessiontest"
@@ -81,20 +80,16 @@ func TestOnlyUnusableCompressionIsRememberedIfTheSecondDialFails(t *testing.T) {
 		redirect   = "HTTP/1.1 302 Found\r\nLocation: /b\r\n\r\n"
 		keeps      = "HTTP/1.1 101 X\r\nUpgrade: websocket\r\nConnection: Upgrade\r\nSec-WebSocket-Extensions: permessage-deflate\r\nSec-WebSocket-Accept: KEY\r\n\r\n"
 		badRequest = "HTTP/1.1 400 Bad Request\r\nContent-Length: 0\r\n\r\n"
-		badGateway = "HTTP/1.1 502 Bad Gateway\r\nContent-Length: 0\r\n\r\n"
-		tooMany    = "HTTP/1.1 429 Too Many Requests\r\nContent-Length: 0\r\n\r\n"
 		forbidden  = "HTTP/1.1 403 Forbidden\r\nContent-Length: 0\r\n\r\n"
 	)
 	for name, tt := range map[string]struct {
-		responses  []string
-		now, later bool // The next clients at that path offer compression: at once, and after a minute.
+		responses []string
+		offers    bool // The next client's handshake offers compression.
 	}{
-		"keeps its context":     {[]string{keeps, forbidden}, false, false},
-		"behind a redirect":     {[]string{redirect, keeps, forbidden}, false, false},
-		"fails meanwhile":       {[]string{keeps, badGateway}, false, true},
-		"limits the rate":       {[]string{keeps, tooMany}, false, true},
-		"refuses the client":    {[]string{badRequest, forbidden}, true, true},
-		"refuses the handshake": {[]string{badRequest, badRequest}, true, true},
+		"keeps its context":     {[]string{keeps, forbidden}, false},
+		"behind a redirect":     {[]string{redirect, keeps, forbidden}, false},
+		"refuses the client":    {[]string{badRequest, forbidden}, true},
+		"refuses the handshake": {[]string{badRequest, badRequest}, true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			w, l := sessiontest.NewWorker()
@@ -102,7 +97,8 @@ func TestOnlyUnusableCompressionIsRememberedIfTheSecondDialFails(t *testing.T) {
 			d := &session.Dialing{Redirected: func(_ *session.Worker, _ netip.AddrPort, location string, then func(session.DialInfo, *session.Dialing)) {
 				then(to, &session.Dialing{Host: "second", Target: location})
 			}}
-			d.Offers = new(session.CompressionOffers)
+			warnings := 0
+			d.OnDeflatePause = func(string) { warnings++ }
 			dial := func(target string) *wsproto.Handshake {
 				shake := &wsproto.Handshake{Host: "first", Target: target, Deflate: true}
 				DialHandshake(w, to, d, shake, &holder{})
@@ -115,12 +111,8 @@ func TestOnlyUnusableCompressionIsRememberedIfTheSecondDialFails(t *testing.T) {
 			if len(l.Dials) != len(tt.responses) || shake.Deflate {
 				t.Fatalf("%d dials, want %d; the last offered compression: %t", len(l.Dials), len(tt.responses), shake.Deflate)
 			}
-			now, later := dial("/a?ticket=2").Deflate, d.Offers.Allows("/a", l.Now().Add(time.Minute))
-			if now != tt.now || later != tt.later {
-				t.Errorf("offers at once: %t, want %t; after a minute: %t, want %t", now, tt.now, later, tt.later)
-			}
-			if !dial("/c").Deflate {
-				t.Error("another path gets no offer")
+			if offers := dial("/c").Deflate; offers != tt.offers || (warnings == 0) != tt.offers {
+				t.Errorf("the next handshake offers compression: %t, want %t; %d warnings", offers, tt.offers, warnings)
 			}
 		})
 	}

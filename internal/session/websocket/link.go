@@ -85,7 +85,7 @@ func AcceptLink(w *session.Worker, t session.Transport, r *session.Route, deflat
 	s := &Conn{Entry: w.LinkEntry(r), t: t, recv: recv}
 	t.SetHandler(s)
 	if deflate {
-		s.ensureExtra().deflate = newCompression(&r.Options)
+		s.ensureExtra().deflate = newCompression(&r.Options, wsproto.DeflateTerms{})
 	}
 	s.silence.heard(w)
 	s.applyOptions(r)

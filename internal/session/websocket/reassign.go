@@ -14,13 +14,13 @@ func (s *Conn) Reassign(r *session.Route, _ session.ClaimHolder) {
 	}
 	*recv = session.Transfer(r.Service, s, *recv)
 	s.cutIfOrphaned()
+	evictIfUnreadable(s)
 }
 
 // applyOptions applies the limits and timeouts of r to the client's connection.
 func (s *Conn) applyOptions(r *session.Route) {
 	if x := s.extra; x != nil && x.deflate != nil {
-		fresh := newCompression(&r.Options)
-		x.deflate.limits, x.deflate.out.off, x.deflate.passes = fresh.limits, fresh.out.off, false
+		x.deflate.applyOptions(&r.Options)
 	}
 	r.Tune(s.t)
 	s.t = s.Throttled(s.t, s, session.Frames)

@@ -44,8 +44,9 @@ type WebSocketSnapshot struct {
 	Done    session.Workload // Done estimates how long the backend has spent processing what it was sent.
 }
 
-// A CompressionSnapshot is the snapshot of the incomplete compressed messages from and to a client.
+// A CompressionSnapshot is the snapshot of a client's compression, with the incomplete messages from and to it.
 type CompressionSnapshot struct {
+	Terms   wsproto.DeflateTerms
 	Open    bool
 	Op      wsproto.Opcode
 	Message []byte
@@ -68,7 +69,7 @@ type ExtensionSnapshot struct {
 // Snapshot returns a *[WebSocketSnapshot] for a binary upgrade, and adds the connection to p. It reports false if the
 // new process cannot take the session over, as during a handshake.
 func (s *Conn) Snapshot(p session.Passage) (any, bool) {
-	if s.isHandshaking() {
+	if s.isHandshaking() || needsTerms(s) && !session.CanReadSnapshot(p, termsVersion) {
 		return nil, false
 	}
 	w := s.Worker()
@@ -118,6 +119,19 @@ func (s *Conn) Snapshot(p session.Passage) (any, bool) {
 	return k, ok
 }
 
+// termsVersion is the first version of the snapshot format that has [CompressionSnapshot].Terms.
+const termsVersion = 6
+
+// needsTerms reports whether a process that does not know the terms of the client's compression could corrupt its
+// messages, by decompressing them or by compressing with too large a window.
+func needsTerms(s *Conn) bool {
+	if s.extra == nil || s.extra.deflate == nil {
+		return false
+	}
+	terms := s.extra.deflate.terms
+	return terms.HasContext() || terms.HasSmallWindow() && !s.Route().Options.Plain
+}
+
 // Busy reports whether a message is incomplete in either direction; see [session.Snapshot.Busy].
 func (k *WebSocketSnapshot) Busy() bool {
 	isInflating := k.Deflate != nil && k.Deflate.Open
@@ -140,7 +154,7 @@ func (k *ExtensionSnapshot) open(w *session.Worker) *extension {
 }
 
 func (c *compression) snapshot() *CompressionSnapshot {
-	k := &CompressionSnapshot{Op: c.op, Begun: c.out.begun, InFrame: c.out.inFrame}
+	k := &CompressionSnapshot{Terms: c.terms, Op: c.op, Begun: c.out.begun, InFrame: c.out.inFrame}
 	if c.out.part != nil {
 		k.Part = slices.Clone(c.out.part.B)
 	}
@@ -163,6 +177,7 @@ func (k *WebSocketSnapshot) Continue(w *session.Worker, about *session.Snapshot,
 			s.recv = &heartbeat{Receiver: s.recv, ws: s, text: k.Heartbeat}
 		}
 		s.cutIfOrphaned()
+		evictIfUnreadable(s)
 		return s.HandlerFor(s)
 	})
 }
@@ -172,7 +187,7 @@ func (k *WebSocketSnapshot) restoreClient(s *Conn) {
 	w, r := s.Worker(), s.Route()
 	k.restore(s)
 	if k.Deflate != nil {
-		c := newCompression(&r.Options)
+		c := newCompression(&r.Options, k.Deflate.Terms)
 		c.op = k.Deflate.Op
 		if k.Deflate.Open {
 			c.message = buffers.Clone(k.Deflate.Message)

@@ -41,8 +41,8 @@ var Tunnel = Format{"tunnels", 1, 1}
 
 // State is the format of the snapshot that a process hands to its successor in a reload. It is encoded with gob, which
 // identifies fields by name. A version above Writes is written only if the new binary has reported in its preflight check
-// that it can read that version.
-var State = Format{"state of a reload", oldestState, 5}
+// that it can read that version. Version 6 adds WebSockets that compress with context takeover.
+var State = Format{"state of a reload", oldestState, 6}
 
 // OldestRelease is the earliest release that can take over from this one, or hand over to it. It writes oldestState.
 const (
