@@ -28,7 +28,7 @@ const (
 type streamClosing struct {
 	Discards  bool // The other side has gone, so the peer's bytes are read and discarded.
 	HasAll    bool // The peer's host has acknowledged all that was sent to it.
-	HoldsFIN  bool // Our FIN waits for the end of the peer's backlog; see [Stream.CloseAfterBacklog].
+	HoldsFIN  bool // Our FIN waits for the end of the peer's backlog; see [CloseAfterBacklog].
 	clock     CloseClock
 	interval  time.Duration // interval is the time until the next check.
 	readAt    uint32        // readAt is the tick of the latest read, or of CloseWrite if there was none since.
@@ -79,11 +79,11 @@ func (s *Stream) beginClosing() {
 	(&streamClosing{HasAll: hasAll}).start(s)
 }
 
-// CloseAfterBacklog is CloseWrite for a backend that is paused, and so may be a feed with which its client never catches
-// up. The FIN waits until the pause is over. If that takes longer than feedTime, the client is answered, and the backend
+// CloseAfterBacklog is [Stream.CloseWrite] for a paused backend, which may be a feed that its client never catches up
+// with. The FIN waits until the pause is over. If that takes longer than feedTime, the client is answered, and the backend
 // ends with a reset: it would take a FIN for a sign that its bytes have arrived. A backend that is still receiving its
 // input is no feed, and gets its FIN at once.
-func (s *Stream) CloseAfterBacklog() {
+func CloseAfterBacklog(s *Stream) {
 	if s.State != StateOpen || s.IsUndelivered() {
 		s.CloseWrite(wsproto.CodeNormal, "")
 		return

@@ -228,7 +228,7 @@ func (t *teardown) closeBackend() {
 		p.backend.Close(code, frame.reason)
 	case t.stream.sendClientFIN():
 	case isBytes(p.backend) && p.backendPaused && !t.stream.readsAfterClose() && frame != resetFrame:
-		streamOf(p.backend).CloseAfterBacklog()
+		session.CloseAfterBacklog(streamOf(p.backend))
 	case !p.passesFINs(p.backend):
 		p.backend.CloseWrite(code, frame.reason)
 	case !streamOf(p.backend).HalfClose():

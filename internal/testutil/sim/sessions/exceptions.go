@@ -52,10 +52,7 @@ func (e *end) isCutByAction() bool {
 	if !e.wasInterrupted() || !e.hasFailedSince(e.subject.eventAt) {
 		return false
 	}
-	if e.wasRevoked() {
-		return e.verdict == revoked || !e.isAtRest() || !e.other.isAtRest()
-	}
-	return e.isStreamAtTarget() || e.hitsOnlyConnection()
+	return e.isStreamAtTarget() || e.hitsOnlyConnection() || e.wasRevoked() && (e.verdict == revoked || !e.isAtRest())
 }
 
 // isOvertaken reports whether e lacks only bytes that a close has overtaken: its own, if that does not wait for the other end,
@@ -86,8 +83,8 @@ func (e *end) isToldOfDiscard() bool {
 // hasTimedOut reports whether the session has failed openly, and not before a limit had run out.
 func (e *end) hasTimedOut() bool {
 	due := e.earliestTimeout() - time.Second
-	wasConfirmed := e.other.isConfirmed() && e.missing() > 0
-	return !wasConfirmed && (e.hasFailedSince(due) || e.other.hasFailedSince(due))
+	looksComplete := e.missing() > 0 && (e.other.isConfirmed() || e.hasOnlyBytes() && e.verdict == orderly)
+	return !looksComplete && (e.hasFailedSince(due) || e.other.hasFailedSince(due))
 }
 
 // earliestTimeout returns when the first limit may end a session of working ends. Congestion alone never does.
@@ -101,6 +98,7 @@ func (e *end) earliestTimeout() time.Duration {
 	}
 	limit(e.wasDrained() || e.endsHTTP2() && e.Is("event", "upgrade"), e.deadline())
 	limit(client.mayAnswerLate() || backend.mayAnswerLate(), e.closingBeganAt()+closeTimeout)
+	limit(client.carrier == "resumable" && backend.isSlow() && backend.missing() == 0, e.closingBeganAt()+libraryTimeout)
 	limit(client.carrier == "request" && client.handled == 0 && backend.direct.toldAt > responseTimeout-slack, responseTimeout)
 	limit(client.carrier == "emulated" && client.handled == 0 && client.crawls(), downstreamTimeout)
 	limit(client.uploadsBehindDownload() && client.crawls() && backend.sent() >= crawlRate*int(bodyTimeout.Seconds()), bodyTimeout)
@@ -113,7 +111,7 @@ func (e *end) isAnsweredByBuffers() bool {
 	o := e.other
 	hasSentFIN := o.script.manner == "half-closes"
 	hasFailedLater := (o.script.manner != "vanished" || o.isBehindTCPHop()) && (o.isFaulty() || e.wasInterrupted())
-	isAnsweredFor := e.closedAt != 0 && hasFailedLater && o.carrier != "websocket" && o.carrier != "request" && o.carrier != e.carrier
+	isAnsweredFor := e.closedAt != 0 && hasFailedLater && o.carrier != "websocket" && !(e.hasOnlyBytes() && o.hasOnlyBytes())
 	return (hasSentFIN || isAnsweredFor || o.isAbsent()) && o.missing() <= o.bufferedBytes()
 }
 
@@ -133,7 +131,7 @@ func (e *end) hasNoFailureToTell() bool {
 // can send only as fast as it reads.
 func (e *end) isHeldUp() bool {
 	o := e.other
-	isStuck := o.isFaulty() && o.script.manner != "resets" && (o.missing() > hostBytes || o.missing() > 0 && o.carrier == "tcp")
+	isStuck := o.isFaulty() && o.script.manner != "resets" && o.closedAt == 0 && (o.missing() > hostBytes || o.missing() > 0 && o.carrier == "tcp")
 	isPaced := o.isSlow() && (o.isLibrary() || o.uploadsBehindDownload()) && e.verdict != untold
 	return isStuck || isPaced || o.isFaulty() && o.isLibrary() || e.endsHTTP2() && e.Is("event", "upgrade") && e.hasTimedOut()
 }

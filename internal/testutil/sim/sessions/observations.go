@@ -14,6 +14,7 @@ const (
 	transitTime       = 50 * time.Millisecond // for which a message may be on its way to the gateway
 	closeTimeout      = 5 * time.Second       // the default of kz:ws.close.timeout
 	downstreamTimeout = 10 * time.Second      // of KAAZING's library, for the head of its downstream
+	libraryTimeout    = 30 * time.Second      // of our library, for the answer to its close
 	bodyTimeout       = 30 * time.Second      // for a stall in a request body
 	responseTimeout   = 60 * time.Second      // the default of kz:response.timeout
 
@@ -31,6 +32,8 @@ func (e *end) bothEnds() (client, backend *end) {
 
 func (e *end) isLibrary() bool { return e.carrier == "resumable" || e.carrier == "emulated" }
 
+func (e *end) hasOnlyBytes() bool { return e.carrier == "tcp" || e.Is("client", "request") }
+
 func (e *end) isSlow() bool { return e.script.pace != pace{} }
 
 func (e *end) crawls() bool { return e.script.pace.bytesPerSecond == crawlRate }
@@ -41,11 +44,11 @@ func (e *end) uploadsBehindDownload() bool {
 }
 
 // mayAnswerLate reports whether e may need longer for its input than a closing handshake lasts. That allows for a moderately
-// slow end, unless a library, a removal or a stop has less patience. Many messages of a TCP end can arrive as one.
+// slow end, unless KAAZING's library, a removal or a stop has less patience. Many messages of a TCP end can arrive as one.
 func (e *end) mayAnswerLate() bool {
 	p := e.script.pace
 	isTooSlow := p.pause > 0 || e.crawls() || p.perMessage > 0 && (e.isClient() || e.other.carrier == "tcp")
-	isHurried := e.other.isLibrary() && e.missing() == 0 || e.wasRevoked() || e.Is("event", "stop") && e.carrier == "tcp"
+	isHurried := e.other.carrier == "emulated" && e.missing() == 0 || e.wasRevoked() || e.Is("event", "stop") && e.carrier == "tcp"
 	return isTooSlow && (e.hasCodes() || e.isLibrary()) || e.isSlow() && isHurried
 }
 
@@ -73,10 +76,16 @@ func (e *end) hasFailedSince(t time.Duration) bool {
 	return isFailure && e.toldAt >= t
 }
 
-// isAtRest reports whether e could be closed in order at once: it has Close frames, keeps up, and has nothing under way.
+// isAtRest reports whether e could be closed in order at once: it has messages, has not closed, and is not in the middle of
+// one. A frame to a client is finished first, unless another is under way from it.
 func (e *end) isAtRest() bool {
-	hasOwnConnection := !e.Is("path", "relay", "handover")
-	return e.carrier != "tcp" && e.carrier != "request" && hasOwnConnection && e.closedAt == 0 && !e.isInMessage()
+	switch {
+	case e.hasOnlyBytes() || e.closedAt != 0:
+		return false
+	case e.isClient():
+		return !e.isInMessage() || e.carrier != "resumable" && !e.other.isInMessage()
+	}
+	return !e.isInMessage() && !e.Is("path", "relay", "handover")
 }
 
 // flowsFreely reports whether each message passes the gateways as soon as it is sent.
