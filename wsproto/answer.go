@@ -68,7 +68,9 @@ func (a *Answer) Append(dst []byte, r *http1.Request) []byte {
 	if len(a.Server) > 0 {
 		dst, h = http1.Merge(dst, h, "Server", a.Server)
 	}
-	dst, h = http1.AppendUpTo(dst, h, "Upgrade")
+	if len(h) > 0 { // Few answers have headers left here, so skip the call.
+		dst, h = http1.AppendUpTo(dst, h, "Upgrade")
+	}
 	dst = append(append(append(dst, "Upgrade: "...), UpgradeValue(r)...), '\r', '\n')
 	dst = http1.MergeRest(dst, h, a.SetCookie)
 	return append(dst, '\r', '\n')

@@ -87,7 +87,10 @@ func (w *Worker) render() {
 	if r.by == byService {
 		r.Server = w.server(r.route)
 	}
-	r.Fields = append(append(r.Fields, r.cors...), r.renewed.cookies()...)
+	r.Fields = append(r.Fields, r.cors...)
+	if r.renewed != nil {
+		r.Fields = append(r.Fields, r.renewed.cookies()...)
+	}
 	if r.varies {
 		r.Add(nameVary, valueOrigin)
 	}
