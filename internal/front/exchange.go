@@ -31,11 +31,8 @@ type exchange struct {
 	progress http1.Progress // progress records how far an incomplete request head has been parsed.
 	mark     reuse.Mark     // mark is bookkeeping for the pool of exchanges. Its position in the struct avoids padding.
 	isTuned  bool           // An earlier request may have left its route's send rate and queue limit. See [untune].
-	// The http.keepalive.timeout of the last request's route. If it is 0, the port's timeout applies.
-	keepAliveTimeout time.Duration
 
-	// respondedAt is when the last HTTP response ended, relative to epoch, or 0. See [reuseGrace].
-	respondedAt time.Duration
+	idleTimes
 
 	// A resource reserved for the current client, such as an authenticated backend connection, or nil.
 	companion *companion

@@ -13,6 +13,14 @@ const reuseGrace = 500 * time.Millisecond
 // epoch is the base for times that are stored as a Duration, which takes a third of the memory of a time.Time.
 var epoch = time.Now()
 
+// idleTimes say how long a connection stays open between two requests.
+type idleTimes struct {
+	// keepAliveTimeout is the http.keepalive.timeout of the last request's route. If it is 0, the port's timeout applies.
+	keepAliveTimeout time.Duration
+	// respondedAt is when the last HTTP response ended, relative to epoch, or 0. See [reuseGrace].
+	respondedAt time.Duration
+}
+
 // A ConnState is what an HTTP/1 connection is doing, as far as a graceful shutdown is concerned.
 type ConnState uint8
 
