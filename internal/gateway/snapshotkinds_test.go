@@ -344,6 +344,8 @@ func (g *generator) fitPair(k *proxy.PairSnapshot, scheme string, far any) {
 	}
 	if k.Stream != nil {
 		k.Stream.IsActive = k.Stream.IsActive || k.Stream.IsTransfer
+		k.Stream.HadTransfer = k.Stream.HadTransfer && !k.Stream.IsTransfer
+		k.Stream.IsUpload = k.Stream.IsUpload && (k.Stream.IsTransfer || k.Stream.HadTransfer)
 	}
 	if !k.Asked {
 		k.Close = nil
