@@ -156,7 +156,7 @@ func (s *byteStream) mayHaveLostUpload(backend session.Channel) bool {
 func (s *byteStream) watchWrite() {
 	if !s.fin.awaitsAck {
 		s.fin.awaitsAck = true
-		s.checkFINAfter(session.Tick / 2)
+		s.checkFINAfter(0) // at the next tick
 	}
 }
 

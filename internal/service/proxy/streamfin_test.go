@@ -86,7 +86,7 @@ func TestCloseAfterBothFINsWaitsForTheLastBytes(t *testing.T) {
 	far.Queued = 1
 	near.send(wsproto.OpClose, normalClose)
 	wantEnd(t, "backend", far, "FIN")
-	r.l.Advance(session.Tick)
+	r.l.Advance(session.Tick / 2)
 	near.want(signOfLife)
 	far.Queued = 0
 	r.l.Advance(session.Tick)
