@@ -68,8 +68,6 @@ type exception int
 const (
 	// A drain ends a stream that waits for a slow reply, or a download that has paused for 5 s, with a FIN.
 	slowReply exception = iota + 1
-	// A WebSocket has no half-close, so a reply that follows one does not arrive.
-	halfClose
 	// A drain resets a slow stream, where HAProxy would wait.
 	slowStream
 	// A drain resets a client that has half-closed, unless its close has crossed a WebSocket.
@@ -80,8 +78,6 @@ func (e exception) excuses(v verdict, l layout) bool {
 	switch e {
 	case slowReply:
 		return v == failed || v == falseSuccess
-	case halfClose:
-		return v == falseSuccess && l.link == webSocketLink
 	case slowStream:
 		return v == failed
 	case halfClosedClient:

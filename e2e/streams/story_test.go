@@ -26,6 +26,8 @@ type program struct {
 	play func(*run)
 	// isEndless says that the client never finishes, so that only the duration of a shutdown can be compared.
 	isEndless bool
+	// failsProbes says that the server half-closes at once. An inner gateway takes it for down, and opens no tunnel to it.
+	failsProbes bool
 }
 
 type traffic string
@@ -113,6 +115,9 @@ func (s story) mustCompleteDirectly() bool {
 func (s story) layouts() []layout {
 	if s.event.stopsProxy() {
 		return []layout{oneProxy, pair, pairInner, tunnel, tunnelInner}
+	}
+	if s.program.failsProbes {
+		return []layout{oneProxy, pair}
 	}
 	return []layout{oneProxy, pair, tunnel}
 }
