@@ -14,6 +14,7 @@ type HeaderOptions struct {
 	Roles             string `conf:"kz:roles.header"`
 	ClientIP          string `conf:"kz:client.ip.header"`
 	Prefix            string `conf:"kz:prefix.header"`
+	Claims            []ClaimHeader
 	Request, Response HeaderChanges
 }
 
@@ -44,6 +45,7 @@ var requestBackends = backendsWith("HTTP, gRPC, `ws` and `wss` backends", func(u
 var headerRows = append([]Entry{
 	row("kz:user.header", Name, "", "Header that [passes the authenticated user](../authentication.md#pass-the-user-to-the-backend) to the backend, such as `Remote-User`. Clients cannot spoof it, even with other case or punctuation").unset("none"),
 	row("kz:roles.header", Name, "", "The same for the roles, separated by commas. Roles that contain a comma are omitted").unset("none"),
+	row("kz:claim.header", Name, "", "Header that passes a [claim of the user's JWT](jwt.md#claims-as-headers) to the backend, as `Name: claim`. Clients cannot spoof it").times(0, Many),
 	row("kz:client.ip.header", Name, "", "Header that [passes the client IP](../reverse-proxy.md#pass-the-client-ip-to-your-framework) to the backend, such as `X-Real-IP`. It replaces the client's in any spelling. `none` disables it").withKeywords(none).unset("none").on(requestBackends).
 		sendsHeader("X-Real-IP"),
 	row("kz:prefix.header", Name, "", "Header that passes the stripped path prefix to the backend, such as `X-Forwarded-Prefix`. Its value is `/app` for the accept `/app/` and the connect `/`. It replaces the client's header. If nothing is stripped, or the accept's path does not end in the connect path, the client's header is removed and none is sent").withKeywords(none).unset("none").on(requestBackends).
@@ -66,6 +68,7 @@ func (l *loader) checkHeaders(n *node, s *Service, p settings, o *HeaderOptions)
 	taken := map[string]string{foldHeader(o.User): "the login", foldHeader(o.Roles): "the login"}
 	l.checkSourceHeader(n, p, clientIPHeader, "X-Real-IP", "the client IP", taken)
 	l.checkSourceHeader(n, p, prefixHeader, "X-Forwarded-Prefix", "the prefix", taken)
+	o.Claims = l.claimHeaders(n, s, taken)
 	o.Request = l.headerChanges(n, requestSet, requestRemove, taken)
 	o.Response = l.headerChanges(n, responseSet, responseRemove, nil)
 	l.checkForwardAuthHeaders(n, s, o)
@@ -164,7 +167,7 @@ func foldHeader(name string) string { return punctuation.ReplaceAllString(string
 // to.
 func (l *loader) checkHandshakeHeaders(n *node, s *Service, p settings) {
 	other := slices.IndexFunc(s.Connects, func(u URI) bool { return !u.plainWebSocket() })
-	for _, tag := range []string{userHeader, rolesHeader, requestSet, requestRemove} {
+	for _, tag := range []string{userHeader, rolesHeader, claimHeader, requestSet, requestRemove} {
 		switch {
 		case !p.has(tag):
 		case other >= 0:

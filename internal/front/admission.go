@@ -79,7 +79,7 @@ type loginWaiter interface {
 // admit checks req against all rules of req.route. It stores the authenticated user in req, and reports a refusal to
 // Options.Refused.
 func (w *Worker) admit(req *request) verdict {
-	req.Principal, req.Roles, req.Expires, req.Ticket = "", nil, time.Time{}, nil
+	req.Identity, req.Expires, req.Ticket = session.Identity{}, time.Time{}, nil
 	req.Accept, req.grants = req.route.Path, nil
 	v := w.apply(req, allRules)
 	if v == refused && !req.refusal.quiet {

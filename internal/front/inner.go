@@ -416,7 +416,7 @@ func outerOf(req *request, p *wse.Params) outerRequest {
 	key, _ := r.Header("Sec-WebSocket-Key")
 	page, _ := r.Header("Origin")
 	return outerRequest{
-		owners: slices.Clone(req.owners), grants: slices.Clone(req.grants), login: Login{Principal: req.Principal, Roles: req.Roles, Expires: req.Expires},
+		owners: slices.Clone(req.owners), grants: slices.Clone(req.grants), login: Login{Identity: req.Identity, Expires: req.Expires},
 		path: bytes.Clone(r.Path), protocols: bytes.Clone(headers.Offered(r)),
 		accept: wsproto.AppendAccept(nil, key), upgrade: []byte(wsproto.UpgradeValue(r)),
 		page: bytes.Clone(page), cors: ownFields(req.cors), directives: p.Directives, marker: p.EndMarker,

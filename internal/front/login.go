@@ -22,8 +22,7 @@ type Authenticator interface {
 
 // A Login is the result of checking a client's credentials with the route's [Authenticator].
 type Login struct {
-	Principal string    // Principal is the user's name.
-	Roles     []string  // Roles are the user's roles.
+	session.Identity
 	Status    int       // Status is 0 on success, and otherwise the response status: 401, 403, 429 or 503.
 	Challenge string    // Challenge is the WWW-Authenticate value of a 401.
 	Native    string    // Native replaces Challenge for clients without KAAZING's library, if it is not empty.
@@ -99,7 +98,7 @@ func (req *request) challengeOf(l *Login) (challenge string, canChallenge bool) 
 // expiry applies.
 func (req *request) logIn(l *Login) {
 	if l.Principal != "" || req.Principal == "" {
-		req.Principal, req.Roles, req.Ticket = l.Principal, l.Roles, l.Ticket
+		req.Identity, req.Ticket = l.Identity, l.Ticket
 	}
 	req.limitExpiry(l.Expires)
 }

@@ -28,8 +28,8 @@ func checkOwners(w *Worker, req *request) verdict {
 	own := req.route
 	req.Owners = nil
 	for _, owner := range req.owners {
-		before := Login{Principal: req.Principal, Roles: req.Roles, Ticket: req.Ticket}
-		req.route, req.atOwner, req.Principal, req.Roles = owner, true, "", nil
+		before := Login{Identity: req.Identity, Ticket: req.Ticket}
+		req.route, req.atOwner, req.Identity = owner, true, session.Identity{}
 		if owner.RefusalStatus != 0 {
 			return req.refuseQuietly(&http1.StatusError{Status: owner.RefusalStatus})
 		}
@@ -37,7 +37,7 @@ func checkOwners(w *Worker, req *request) verdict {
 			return v
 		}
 		req.grants = append(req.grants, headers.Owner{
-			Rules: owner.Request, Login: headers.LoginOf(req.Principal, req.Roles), SharesBackend: owner.Ownership.SharesBackend(own.Ownership),
+			Rules: owner.Request, Login: headers.LoginOf(req.Principal, req.Roles, req.TokenClaims), SharesBackend: owner.Ownership.SharesBackend(own.Ownership),
 		})
 		req.Owners = append(req.Owners, &owner.Route)
 		if owner.SessionTimeout > 0 {

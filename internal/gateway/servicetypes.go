@@ -114,7 +114,11 @@ func limitReporter(r *outcomes.Recorder) func(isMaximum bool) {
 
 // requestEdit returns the header changes that a service applies to requests to its backends, or nil if there are none.
 func requestEdit(o *conf.HeaderOptions) *headers.Edit {
-	return withChanges(&headers.Edit{User: o.User, Roles: o.Roles, ClientIP: o.ClientIP, Prefix: o.Prefix}, o.Request)
+	e := &headers.Edit{User: o.User, Roles: o.Roles, ClientIP: o.ClientIP, Prefix: o.Prefix}
+	for _, h := range o.Claims {
+		e.Claims = append(e.Claims, headers.ClaimField(h))
+	}
+	return withChanges(e, o.Request)
 }
 
 // requestRules returns the rules by which the service c handles the request headers that its backend may trust.
@@ -129,8 +133,13 @@ func requestRules(c *conf.Service) (r headers.Rules) {
 		r = headers.Rules{Edit: requestEdit(&c.Proxy.Headers), FiltersForwarding: true, Injected: headers.InHandshake}
 	}
 	r.BehindGateway = c.AcceptOptions.BehindGateway
-	if r.Edit != nil && r.Edit.User != "" {
-		r.UserFields = []string{r.Edit.User}
+	if r.Edit != nil {
+		if r.Edit.User != "" {
+			r.UserFields = []string{r.Edit.User}
+		}
+		for _, f := range r.Edit.Claims {
+			r.UserFields = append(r.UserFields, f.Name)
+		}
 	}
 	for _, name := range c.ForwardAuth.Headers {
 		if slices.ContainsFunc(c.ForwardAuth.Users, func(user string) bool { return headers.Alike(name, user) }) {

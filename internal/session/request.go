@@ -36,10 +36,9 @@ type Request struct {
 	Claims
 
 	// These fields describe the authenticated user. They are empty if the route requires no login.
-	Principal string
-	Roles     []string
-	Expires   time.Time // Expires is when the login expires, or zero if it never does.
-	Ticket    any       // Ticket is the authenticator's own record of the login.
+	Identity
+	Expires time.Time // Expires is when the login expires, or zero if it never does.
+	Ticket  any       // Ticket is the authenticator's own record of the login.
 
 	// The remaining fields are set only for a request that opens a session.
 	Protocols    []string  // Protocols are the subprotocols that a backend may choose from, in the client's order.
@@ -58,6 +57,13 @@ type Request struct {
 type Compression struct {
 	Deflate      bool   // The client has negotiated permessage-deflate.
 	DeflateOffer string // DeflateOffer, if set, is an offer for a backend. The client can take any answer to it.
+}
+
+// An Identity is what a login has established about a user.
+type Identity struct {
+	Principal   string
+	Roles       []string
+	TokenClaims string // TokenClaims are the claims of the user's token that backends get, as package headers encodes them.
 }
 
 // Claims records what the sender of a [Request] has stated without proof.

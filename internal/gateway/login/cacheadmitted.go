@@ -31,10 +31,11 @@ type CacheKey [16]byte
 
 // A CachedLogin is a login server's result.
 type CachedLogin struct {
-	Key   CacheKey
-	User  string
-	Roles []string
-	Ends  time.Time // zero for never
+	Key    CacheKey
+	User   string
+	Roles  []string
+	Claims string    // as in a [session.Identity]
+	Ends   time.Time // zero for never
 }
 
 // Cache holds the logins of the clients of all cluster members. A nil *Cache is an empty cache.

@@ -28,6 +28,7 @@ const (
 	tagUser
 	tagRole
 	tagEnds // in Unix seconds
+	tagClaims
 )
 
 const (
@@ -175,6 +176,9 @@ func (l *CachedLogin) appendResult(b []byte) []byte {
 	for _, r := range l.Roles {
 		b = formats.AppendText(b, tagRole, r)
 	}
+	if l.Claims != "" {
+		b = formats.AppendText(b, tagClaims, l.Claims)
+	}
 	if l.Ends.IsZero() {
 		return b
 	}
@@ -234,6 +238,8 @@ func ReadCachedLogin(b []byte) (*CachedLogin, error) {
 			l.User = string(v)
 		case tagRole:
 			l.Roles = append(l.Roles, string(v))
+		case tagClaims:
+			l.Claims = string(v)
 		case tagEnds:
 			n, err := formats.Number(v, math.MaxInt32<<8)
 			l.Ends = time.Unix(int64(n), 0)

@@ -74,7 +74,7 @@ func (g *guard) decide(res auth.Result, native bool) front.Login {
 	}
 	switch res.Status {
 	case auth.OK:
-		return front.Login{Principal: res.Principal, Roles: res.Roles, Expires: res.Expires}
+		return front.Login{Principal: res.Principal, Roles: res.Roles, TokenClaims: headers.EncodeClaims(res.Claims), Expires: res.Expires}
 	case auth.Forbidden:
 		return front.Login{Status: http.StatusForbidden, Denial: denialOf(&res)}
 	case auth.Limited:

@@ -44,7 +44,7 @@ func (g *guard) withTicket(l front.Login, client auth.Client, authorization []by
 	if g.Timeout > 0 && (ends.IsZero() || time.Until(ends) > g.Timeout) {
 		ends = time.Now().Add(g.Timeout)
 	}
-	l.Ticket = &ticket{CachedLogin: CachedLogin{Key: g.clients.KeyOf(g.credentials(client, authorization)...), User: l.Principal, Roles: l.Roles, Ends: ends}}
+	l.Ticket = &ticket{CachedLogin: CachedLogin{Key: g.clients.KeyOf(g.credentials(client, authorization)...), User: l.Principal, Roles: l.Roles, Claims: l.TokenClaims, Ends: ends}}
 	return l
 }
 
@@ -59,7 +59,7 @@ func (g *guard) cachedLogin(client auth.Client, authorization []byte) (l front.L
 	recheck := func(done func(auth.Status)) {
 		g.realm.logins.Go(func() { done(g.realm.check(client, authorization, g.roles).Status) })
 	}
-	return front.Login{Principal: known.User, Roles: known.Roles, Expires: known.Ends, Ticket: &ticket{*known, recheck}}, true
+	return front.Login{Principal: known.User, Roles: known.Roles, TokenClaims: known.Claims, Expires: known.Ends, Ticket: &ticket{*known, recheck}}, true
 }
 
 // hold shares the login t with the other members' caches until the session of r ends.
@@ -102,9 +102,12 @@ func (r *timedReceiver) release() {
 	}
 }
 
-// identityOf returns a string that differs for realms with different servers, options or user files.
+// identityOf returns a string that differs for realms with different servers, options, user files or claims to pass on.
 func identityOf(c *conf.Realm) string {
 	text := c.Name + " " + c.Scheme
+	for _, claim := range c.Claims {
+		text += fmt.Sprintf(" claim %q", claim)
+	}
 	for _, m := range c.Modules {
 		text += fmt.Sprintf(" %q %q %q", m.Type, m.Success, m.Options) // fmt sorts maps
 		if m.Users != nil {

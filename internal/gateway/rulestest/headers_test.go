@@ -25,22 +25,7 @@ func forgeSource(req *http.Request) {
 }
 
 // sources returns what each request has told the backend of its client, in any spelling.
-func (b *backend) sources() (all []string) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	for _, h := range b.headers {
-		var lines []string
-		for name, values := range h {
-			if low := strings.ToLower(name); strings.Contains(low, "real") || strings.Contains(low, "prefix") {
-				lines = append(lines, fmt.Sprint(name, values))
-			}
-		}
-		if slices.Sort(lines); lines != nil { // else a health check
-			all = append(all, strings.Join(lines, " "))
-		}
-	}
-	return all
-}
+func (b *backend) sources() []string { return b.headersWith("real", "prefix") }
 
 // wantSources waits for as many requests, and checks what they have told the backend.
 func (c *cell) wantSources(want ...string) {

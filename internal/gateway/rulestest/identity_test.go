@@ -112,7 +112,10 @@ func startLoginServer(t testing.TB) *loginServer {
 		key := base64.RawURLEncoding.EncodeToString(signingKey.Public().(ed25519.PublicKey))
 		fmt.Fprintf(w, `{"keys":[{"kty":"OKP","crv":"Ed25519","kid":"1","x":%q}]}`, key)
 	})
-	mux.HandleFunc("/check", func(http.ResponseWriter, *http.Request) { l.gate.pass() })
+	mux.HandleFunc("/check", func(w http.ResponseWriter, _ *http.Request) {
+		l.gate.pass()
+		w.Header().Set("Remote-User", "anybody") // A token needs one, though the realm's first module names the user.
+	})
 	server := httptest.NewServer(mux)
 	t.Cleanup(server.Close)
 	t.Cleanup(l.gate.open)

@@ -41,6 +41,7 @@ var rules = []rule{
 		always.exempt("the option is for http.proxy and directory"),
 	}},
 	{name: "client-ip-and-prefix", clauses: []clause{noRequestToBackend, always.check(replacesSourceHeaders)}},
+	{name: "claim-headers", clauses: []clause{noRequestToBackend, always.check(passesClaims)}},
 	{name: "forwarding-headers", clauses: []clause{
 		noRequestToBackend,
 		condition(path.sendsOwnRequest).exempt("no header of the client reaches the backend"),

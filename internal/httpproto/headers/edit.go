@@ -21,16 +21,23 @@ type Edit struct {
 	// User and Roles name the fields for a [Login]; "" for none. The sender's fields with these names are always
 	// removed.
 	User, Roles string
+	// Claims names the fields for the claims of a [Login]. The sender's fields with these names are always removed too.
+	Claims []ClaimField
 	// ClientIP and Prefix name the fields for a [Source]; "" for none. The sender's fields with these names are always
 	// removed.
 	ClientIP, Prefix string
 }
 
 // A Login holds the header values that describe an authenticated user. The zero value means that no user is logged in.
-type Login struct{ User, Roles string }
+type Login struct {
+	User, Roles string
+	Claims      string // see [EncodeClaims]
+}
 
-// LoginOf returns the Login for a user and roles. It omits a name or role that a header cannot carry unambiguously.
-func LoginOf(user string, roles []string) (l Login) {
+// LoginOf returns the Login for a user, roles and encoded claims. It omits a name or role that a header cannot carry
+// unambiguously.
+func LoginOf(user string, roles []string, claims string) (l Login) {
+	l.Claims = claims
 	if isVerbatim(user) {
 		l.User = user
 	}
@@ -41,7 +48,9 @@ func LoginOf(user string, roles []string) (l Login) {
 }
 
 // NeedsLogin reports whether e adds fields that depend on the user.
-func (e *Edit) NeedsLogin() bool { return e != nil && (e.User != "" || e.Roles != "") }
+func (e *Edit) NeedsLogin() bool {
+	return e != nil && (e.User != "" || e.Roles != "" || e.Claims != nil)
+}
 
 // Drops reports whether the sender's field with that name must not be passed on.
 func (e *Edit) Drops(name []byte) bool {
@@ -55,6 +64,11 @@ func (e *Edit) Drops(name []byte) bool {
 	}
 	for _, removed := range e.Remove {
 		if Alike(name, removed) {
+			return true
+		}
+	}
+	for i := range e.Claims {
+		if Alike(name, e.Claims[i].Name) {
 			return true
 		}
 	}
@@ -80,6 +94,9 @@ func (e *Edit) Added(l Login) []http1.Field {
 	}
 	if e.Roles != "" && l.Roles != "" {
 		fields = append(fields, http1.Field{Name: []byte(e.Roles), Value: []byte(l.Roles)})
+	}
+	if l.Claims != "" {
+		fields = e.appendClaims(fields, l.Claims)
 	}
 	return fields
 }

@@ -25,10 +25,10 @@ func TestApply(t *testing.T) {
 		want  string
 	}{
 		{"no edit", nil, "X-User: root", Login{User: "joe"}, "X-User: root"},
-		{"login", edit, "A: a", LoginOf("joe", []string{"a", "b"}), "A: a|X-Key: 1|X-Key: 2|X-User: joe|X-Roles: a,b"},
+		{"login", edit, "A: a", LoginOf("joe", []string{"a", "b"}, ""), "A: a|X-Key: 1|X-Key: 2|X-User: joe|X-Roles: a,b"},
 		{"other spellings", edit, "x_key: 0|COOKIE: c|X.User: root|x-roles: root|X-Users: 2", Login{}, "X-Users: 2|X-Key: 1|X-Key: 2"},
-		{"name that would be trimmed", edit, "X-User: root", LoginOf(" root", nil), "X-Key: 1|X-Key: 2"},
-		{"line ends and commas", edit, "X-User: root", LoginOf("a\r\nB: b", []string{"a,root", "root ", "a\n", "", "b"}), "X-Key: 1|X-Key: 2|X-Roles: b"},
+		{"name that would be trimmed", edit, "X-User: root", LoginOf(" root", nil, ""), "X-Key: 1|X-Key: 2"},
+		{"line ends and commas", edit, "X-User: root", LoginOf("a\r\nB: b", []string{"a,root", "root ", "a\n", "", "b"}, ""), "X-Key: 1|X-Key: 2|X-Roles: b"},
 	} {
 		var got []string
 		for _, f := range c.edit.Apply(parse(c.sent), c.login) {

@@ -12,7 +12,7 @@ type Rules struct {
 	Edit              *Edit
 	FiltersForwarding bool        // the client's Forwarded and X-Forwarded-* are not forwarded unchanged
 	Injected          *Forwarding // the forwarding fields written in their place, or nil
-	UserFields        []string    // the fields that name the user, set by Edit or by an authentication server
+	UserFields        []string    // the fields that name the user or carry its claims, set by Edit or by an authentication server
 	// BehindGateway is set if every request comes through a tunnel or a pipe from a service that has read it. That
 	// service's forwarding headers are trusted.
 	BehindGateway bool
@@ -119,6 +119,9 @@ func (e *Edit) Reserved() []string {
 	names := append(slices.Clone(e.Remove), e.User, e.Roles, e.ClientIP, e.Prefix)
 	for _, f := range e.Set {
 		names = append(names, string(f.Name))
+	}
+	for _, f := range e.Claims {
+		names = append(names, f.Name)
 	}
 	return slices.DeleteFunc(names, func(name string) bool { return name == "" })
 }

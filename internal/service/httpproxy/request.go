@@ -145,7 +145,7 @@ func (s *acceptHandler) appendRequest(dst []byte, c *connection, r *http1.Reques
 		})
 	}
 	if h.o.Request.NeedsLogin() || !c.connected || b.isGRPC {
-		a.login = headers.LoginOf(req.Principal, req.Roles)
+		a.login = headers.LoginOf(req.Principal, req.Roles, req.TokenClaims)
 	}
 	dst = h.appendAdded(dst, a.login)
 	if h.o.Request.NeedsSource() {

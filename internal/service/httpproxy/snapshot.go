@@ -61,7 +61,7 @@ type RequestHeadSnapshot struct {
 	Head, HTTP10, Waits, Told, Once, GRPC bool
 	Upgrade, Key                          string
 	HasToken                              bool
-	User, Roles                           string // User and Roles identify the authenticated user; see [headers.Login].
+	User, Roles, Claims                   string // These describe the authenticated user; see [headers.Login].
 }
 
 // A TrailersSnapshot is the snapshot of the filter for request trailers.
@@ -77,7 +77,7 @@ func (c requestHandler) Snapshot(p session.Passage) (_ any, ok bool) {
 		BackEnd: c.backend.Connect.String(), Stream: -1, Key: r.Key, Pin: r.Pin, NewSession: r.NewSession,
 		Reused: c.reused, Own: c.private != nil || c.early != nil && http1.HeadHasConnectionAuth(c.early.B), Sent: c.requestSent, Stalled: c.stalled,
 		Host: slices.Clone(c.host), Public: slices.Clone(c.public), Head: slices.Clone(c.requestHead), Hints: a.hints,
-		Asked:  RequestHeadSnapshot{c.w.Loop.Now().Sub(a.at), a.head, a.http10, a.expectsContinue, a.continueSent, a.noRetry, a.grpc, a.upgrade, a.key, a.hasToken, a.login.User, a.login.Roles},
+		Asked:  RequestHeadSnapshot{c.w.Loop.Now().Sub(a.at), a.head, a.http10, a.expectsContinue, a.continueSent, a.noRetry, a.grpc, a.upgrade, a.key, a.hasToken, a.login.User, a.login.Roles, a.login.Claims},
 		Unsent: bytesOf(c.early), Held: bytesOf(c.held), Body: c.body.Keep(),
 		Responding: c.responding, KeepAlive: c.keepAlive, Dechunk: c.dechunk, Duplex: c.duplex, Trails: c.responseDone,
 	}
@@ -152,7 +152,7 @@ func (k *RequestSnapshot) restore(s *acceptHandler, rc loophttp.RequestContext) 
 		requester: rc, rc: rc, handler: s, host: k.Host, public: k.Public, requestHead: k.Head, requestSent: k.Sent, stalled: k.Stalled,
 		req: requestInfo{
 			at: w.Loop.Now().Add(-a.Age), head: a.Head, http10: a.HTTP10, expectsContinue: a.Waits, continueSent: a.Told, noRetry: a.Once, grpc: a.GRPC,
-			upgrade: a.Upgrade, key: a.Key, hasToken: a.HasToken, login: headers.Login{User: a.User, Roles: a.Roles}, hints: k.Hints,
+			upgrade: a.Upgrade, key: a.Key, hasToken: a.HasToken, login: headers.Login{User: a.User, Roles: a.Roles, Claims: a.Claims}, hints: k.Hints,
 		},
 		body: k.Body.Body(), responding: k.Responding, keepAlive: k.KeepAlive, dechunk: k.Dechunk, duplex: k.Duplex, responseDone: k.Trails,
 		throttled: k.Responding && rc.Congested(),

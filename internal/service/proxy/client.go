@@ -73,7 +73,7 @@ func (s *Service) clientRequestOf(client netip.AddrPort, r *session.Request) (q 
 		q.id = &http1.Field{Name: []byte(s.o.Forwarding.RequestIDHeader), Value: []byte(r.ID)}
 	}
 	if needsLogin {
-		login := headers.LoginOf(r.Principal, r.Roles)
+		login := headers.LoginOf(r.Principal, r.Roles, r.TokenClaims)
 		q.login = &login
 	}
 	return q

@@ -72,15 +72,15 @@ func (k *HandoverSnapshot) restore(s *Service) *handover {
 func (q *clientRequest) snapshot() *RequestSnapshot {
 	k := &RequestSnapshot{Host: q.host, Below: q.subpath, Query: q.query, Fields: q.fields, Addr: q.addr, Accept: q.accept, ID: q.id}
 	if q.login != nil {
-		k.User, k.Roles = q.login.User, q.login.Roles
+		k.User, k.Roles, k.Claims = q.login.User, q.login.Roles, q.login.Claims
 	}
 	return k
 }
 
 func (q *RequestSnapshot) clientRequest() *clientRequest {
 	r := &clientRequest{host: q.Host, subpath: q.Below, query: q.Query, fields: q.Fields, addr: q.Addr, accept: q.Accept, id: q.ID}
-	if q.User != "" || q.Roles != "" {
-		r.login = &headers.Login{User: q.User, Roles: q.Roles}
+	if q.User != "" || q.Roles != "" || q.Claims != "" {
+		r.login = &headers.Login{User: q.User, Roles: q.Roles, Claims: q.Claims}
 	}
 	return r
 }

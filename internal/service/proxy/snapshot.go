@@ -49,12 +49,12 @@ type PairSnapshot struct {
 
 // A RequestSnapshot saves, for a binary upgrade, the parts of a client's HTTP request that are forwarded to backends.
 type RequestSnapshot struct {
-	Host, Below, Query string
-	Fields             []http1.Field
-	User, Roles        string // User and Roles are set if the backend is told who has logged in.
-	Addr               netip.Addr
-	Accept             string
-	ID                 *http1.Field // ID is the header with the request ID, or nil.
+	Host, Below, Query  string
+	Fields              []http1.Field
+	User, Roles, Claims string // These are set if the backend is told who has logged in.
+	Addr                netip.Addr
+	Accept              string
+	ID                  *http1.Field // ID is the header with the request ID, or nil.
 }
 
 // A LeaverSnapshot is the snapshot of a client that has left before its messages have reached the backend.

@@ -25,16 +25,21 @@ func passagesOf(s *conf.Service) (list []passage) {
 	return list
 }
 
-// identityHeadersOf returns the request headers in which s names the user to its backends. It leaves out credentials,
+// identityHeadersOf returns the request headers in which s describes the user to its backends. It leaves out credentials,
 // which a backend verifies itself.
 func identityHeadersOf(s *conf.Service) (names []string) {
+	var o conf.HeaderOptions
 	switch {
 	case !s.Authenticates():
 		return nil
 	case s.HTTPProxy != nil:
-		names = []string{s.HTTPProxy.Headers.User, s.HTTPProxy.Headers.Roles}
+		o = s.HTTPProxy.Headers
 	case s.Proxy != nil:
-		names = []string{s.Proxy.Headers.User, s.Proxy.Headers.Roles}
+		o = s.Proxy.Headers
+	}
+	names = []string{o.User, o.Roles}
+	for _, h := range o.Claims {
+		names = append(names, h.Name)
 	}
 	return slices.DeleteFunc(append(names, s.ForwardAuth.Headers...), func(name string) bool {
 		return name == "" || headers.IsCredential(name)
