@@ -310,6 +310,7 @@ func (g *generator) subjects() (*wire.State, *wire.Background) {
 	steering.State, steering.Halted, steering.Off = balance.Up, []string{"halted"}, [][2]string{{g.balancer, target}}
 	if steering.Drain != nil {
 		steering.State = balance.Draining
+		steering.Drain.SetClosedPorts(steering.Drain.ClosedPorts()) // Its two fields must agree.
 	}
 	steering.Down[0].Service = "http"
 	steering.Down[0].Pool.Tested, steering.Down[0].Pool.Stats, steering.Down[0].Pool.Handshakes, steering.Orders = nil, nil, nil, nil
