@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/e2e/harness"
-	"github.com/kzfast/kzfast/internal/snapshot/formats"
 )
 
 // What a process leaves to one of another release is changed by later releases. Nobody loses his connection by that,
@@ -120,7 +119,7 @@ func TestReleasesLaterStateHasAnotherType(t *testing.T) {
 //
 //ci:slow
 func TestReleasesLaterStateFormat(t *testing.T) {
-	next := withFormat("99.3.0", "State", int(formats.State.Reads)+1)
+	next := withFormat("99.3.0", "State", 99)
 	buildThenParallel(t, next)
 	now, later := harness.Kzfast(t), next.program
 	s := newSuccession(t, now)
