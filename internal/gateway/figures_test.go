@@ -123,7 +123,9 @@ func TestFigures(t *testing.T) {
 
 	// The back end dies under its client, and refuses the next.
 	back.Close()
-	client()
+	if c, err := net.Dial("tcp", at); err == nil { // The gateway's reset may fail the dial.
+		defer c.Close()
+	}
 	g.wants(t, scraped{"upstream_up wire " + up: 0, "upstream_connects_total wire " + up + " refused": 1})
 	s := g.services.Services()[0]
 	if len(s.BackEnds) != 1 || s.BackEnds[0].State != "down" || s.BackEnds[0].Sent != 1 || !strings.Contains(s.LastError, "connection refused") || s.LastErrorAt.IsZero() {

@@ -1,9 +1,11 @@
 package gateway
 
 import (
+	"errors"
 	"io"
 	"net"
 	"slices"
+	"syscall"
 	"testing"
 	"time"
 
@@ -103,7 +105,7 @@ func TestWithdrawnTCP(t *testing.T) {
 			if err == nil {
 				c.Close()
 			}
-			return err != nil
+			return errors.Is(err, syscall.ECONNREFUSED) // Until then a client is reset, which Dial may report too.
 		})
 		if slices.Contains(g.Addrs(), at) {
 			t.Errorf("round %d: %s is listed as listening", round, at)
