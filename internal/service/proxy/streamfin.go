@@ -87,6 +87,12 @@ func (s *byteStream) ForwardFIN(from session.Channel) bool {
 		return false
 	}
 	s.fin.isReceived = true
+	// No more data follows, but a Close frame does, and a half-closed connection does not report that it has drained.
+	if from == p.client {
+		p.Drained(p.backend)
+	} else {
+		p.Drained(p.client)
+	}
 	if s.fin.stop == nil {
 		s.checkFINAfter(halfCloseInterval)
 	}

@@ -30,6 +30,20 @@ func TestOuterGatewayClosesAfterBothFINs(t *testing.T) {
 	})
 }
 
+// The FIN comes in the same read as the data that has paused the WebSocket.
+func TestWebSocketIsReadAgainAfterItsFIN(t *testing.T) {
+	_, client, toInner := outerEnd(t, "")
+	_, toOuter, backend := innerEnd(t)
+	client.Full, backend.Full = true, true
+	for _, ws := range []frameWire{toInner, toOuter} {
+		ws.send(wsproto.OpBinary, "the rest")
+		wasPaused := ws.Paused
+		if ws.send(wsproto.OpPing, finPing); !wasPaused || ws.Paused {
+			t.Errorf("paused before the FIN: %v; after it: %v", wasPaused, ws.Paused)
+		}
+	}
+}
+
 func TestOrdinaryBackendGetsNoFINPing(t *testing.T) {
 	r := newWebSocketRig(t)
 	near, far := r.acceptTCP("request"), frameWire{r.last(1), t, false}
