@@ -185,10 +185,14 @@ func (c *CloseClock) isHeld(now uint32, p *ClosingPeer) bool {
 	if c.wasReceiving { // Allow time to read the data in flight, however long ago it was sent.
 		c.workload.Reading = max(c.workload.Reading, min(p.Side.EstimateProcessingTime(p.Sent.Volume()).Reading, MaxReadTime))
 	}
-	pausesCount := DurationOf(now-c.began) < MaxHeldTime && c.bytesSinceStart(p) <= MaxBytesInFlight
 	hasPaused := c.wasPaused || wasPaused
-	isHeldByPause := hasPaused && pausesCount
+	isHeldByPause := hasPaused && c.countsPauses(now, p)
 	return c.wasReceiving || wasReceiving || isHeldByPause
+}
+
+// countsPauses reports whether backpressure on the peer may still delay the close.
+func (c *CloseClock) countsPauses(now uint32, p *ClosingPeer) bool {
+	return DurationOf(now-c.began) < MaxHeldTime && c.bytesSinceStart(p) <= MaxBytesInFlight
 }
 
 // bytesSinceStart returns how many bytes the peer has sent since the close began. The underlying counter can decrease

@@ -106,11 +106,11 @@ func (c *streamClosing) start(s *Stream) {
 func (s *Stream) Close(code wsproto.Code, _ string) {
 	isBackend := s.Side() == BackendSide
 	switch {
-	case code == wsproto.CodeAbnormal && !s.IsDatagrams(), s.closing.owesReset() && !mayBeWorking(s):
+	case code == wsproto.CodeAbnormal && !s.IsDatagrams(), s.closing.owesReset() && !MayBeWorking(s):
 		reset(s)
 	case isBackend && s.Out.Volume().Bytes == 0: // The backend may never close, and a reset destroys no data.
 		s.t.CloseFast()
-	case isBackend && mayBeWorking(s):
+	case isBackend && MayBeWorking(s):
 		s.beginClosing()
 		if s.closing != nil {
 			s.closing.Discards = true
@@ -124,8 +124,8 @@ func (s *Stream) Close(code wsproto.Code, _ string) {
 	s.t.Close()
 }
 
-// mayBeWorking reports whether a backend may have messages left to read.
-func mayBeWorking(s *Stream) bool {
+// MayBeWorking reports whether a backend may have messages left to read.
+func MayBeWorking(s *Stream) bool {
 	hasWork := s.wasSentWithin(replyTime) || s.Out.Workload(s.Worker(), BackendSide).Total() > 0
 	return hasWork && !s.t.HasEOF()
 }
@@ -263,15 +263,15 @@ func (c *streamClosing) check(s *Stream) {
 		return
 	case c.HoldsFIN && !c.Discards && !peer.IsPaused:
 		c.HoldsFIN = !s.HalfClose()
-	}
-	hasExpired := c.clock.Check(s.Worker(), peer)
-	if c.HasAll && peer.IsAwaited() && c.hasWaitedForFIN(s.Worker()) {
+	case peer.IsAwaited() && c.hasWaitedForFIN(s.Worker(), peer):
 		if c.HoldsFIN {
 			s.MarkIncomplete()
 		}
 		peer.Pair.AnswerCloseFor(s)
 	}
-	switch peer = c.peer(s); {
+	peer = c.peer(s)
+	hasExpired := c.clock.Check(s.Worker(), peer)
+	switch {
 	case !hasExpired, c.hasReplyTime(s, peer):
 		c.wasPaused, c.interval = s.isPaused(), min(max(2*c.interval, Tick), earlyAnswerTime)
 		s.t.SetTimeout(c.interval)
@@ -288,9 +288,12 @@ func (c *streamClosing) check(s *Stream) {
 // hasWaitedForFIN reports whether the other side's close is to be answered although the peer has sent no FIN, which some
 // never do. The peer's bytes are delivered until it has been silent for earlyAnswerTime, or has sent for feedTime. Time
 // in which the gateway has held it up does not count once our FIN is out, since the peer may have finished by then.
-func (c *streamClosing) hasWaitedForFIN(w *Worker) bool {
-	if c.HoldsFIN {
+func (c *streamClosing) hasWaitedForFIN(w *Worker, peer *ClosingPeer) bool {
+	switch {
+	case c.HoldsFIN:
 		return since(w, c.clock.began) >= feedTime
+	case peer.IsPaused && c.clock.countsPauses(w.Ticks(), peer):
+		return false
 	}
 	free := since(w, c.clock.held)
 	return min(free, since(w, c.readAt)) >= earlyAnswerTime || free >= feedTime

@@ -164,7 +164,7 @@ func (s *byteStream) Cut(code wsproto.Code, reason string) bool {
 
 // endBoth closes the client and backend connections after their queued data, with a FIN or a reset as their
 // [streamState] requires. A peer that has half-closed is always reset, because it takes a FIN for the end of what it
-// awaits. A peer that has got the FIN from across the WebSocket never is.
+// awaits, and so is the backend of a kicked client. A peer that has got the FIN from across the WebSocket never is.
 func (s *byteStream) endBoth(frame closeFrame) {
 	p := s.p
 	state, client := s.checkState(), p.client
@@ -177,8 +177,8 @@ func (s *byteStream) endBoth(frame closeFrame) {
 	// even if a reset is due.
 	for _, side := range sides {
 		if isBytes(side) {
-			tcp := streamOf(side)
-			tcp.Cut((state.resets(side == client) || tcp.HasEOF()) && !s.fin.isReceived)
+			tcp, losesKickedClient := streamOf(side), side != client && frame.reason == session.KickReason
+			tcp.Cut((state.resets(side == client) || tcp.HasEOF() || losesKickedClient) && !s.fin.isReceived)
 		}
 	}
 	for _, side := range sides {
@@ -194,6 +194,8 @@ func (s *byteStream) endWebSocket(side session.Channel, frame closeFrame) {
 		s.resetWebSocket(side)
 	case s.isGateway(side) && !frame.isCut():
 		side.Close(wsproto.CodeGoingAway, frame.reason)
+	case side != s.p.client:
+		side.Close(session.RemovalCode(frame.code), frame.reason)
 	default:
 		side.Close(frame.code, frame.reason)
 	}

@@ -86,14 +86,19 @@ func (t *teardown) reportFailure(frame closeFrame) {
 
 // markForced returns the Close frame to send to the backend after the client has closed with frame. If the gateway has
 // forced the client out, the backend gets 1001 in place of a regular end, which would hide that messages were dropped.
-// For the same reason, the TCP backend of a removed client is reset.
+// For the same reason, the TCP backend of a removed client is reset. So is that of a drained client which cannot be told
+// 1001, unless the reset could destroy the client's last messages.
 func (t *teardown) markForced(client session.Channel, frame closeFrame) closeFrame {
-	isRemoved := t.up.state == failed && session.RemovalCode(frame.code) != frame.code
+	isRemoved, isRegular := t.up.state == failed, session.RemovalCode(frame.code) != frame.code
+	mayLookRegular := isRegular || frame.code == wsproto.CodeAbnormal // A client that has not answered may yet read 1000.
 	isDrained := session.IsDrained(client) && t.up.state == open && t.down.state == open
+	endsWithFIN := isBytes(t.p.backend) && t.stream == nil && streamOf(client) == nil
 	switch {
-	case isRemoved && isBytes(t.p.backend) && t.stream == nil && streamOf(client) == nil:
+	case endsWithFIN && isRemoved && mayLookRegular:
 		return resetFrame
-	case isRemoved, isDrained && frame.code == wsproto.CodeNormal:
+	case endsWithFIN && isDrained && !client.Kind().HasControlFrames() && t.p.early == nil && !session.MayBeWorking(streamOf(t.p.backend)):
+		return resetFrame
+	case isRemoved && isRegular, isDrained && frame.code == wsproto.CodeNormal:
 		frame.code = wsproto.CodeGoingAway
 	}
 	return frame

@@ -173,5 +173,6 @@ func (t *teardown) isUploadCut(client session.Channel, frame closeFrame) bool {
 	}
 	conn := client.Connection()
 	isLost := frame.code == wsproto.CodeAbnormal && (conn == nil || !conn.HasEOF())
-	return t.up.state == open && (isLost || session.HasTimedOut(client)) && !session.WasSentNothing(backend)
+	hasUpload := !session.WasSentNothing(backend)
+	return t.up.state == open && (isLost && (hasUpload || !session.WasSentNothing(client)) || hasUpload && session.HasTimedOut(client))
 }

@@ -11,8 +11,8 @@ const (
 	streamBusy streamState = iota
 	// An active stream is reset, because its reader might take a FIN for the end of the data.
 	streamActive
-	// A quiet feed has only ever trickled from its backend. The subscriber gets a FIN, and the backend is reset, so
-	// that it cannot take its next write for delivered.
+	// A quiet feed has only ever trickled from its backend, if at all. The subscriber gets a FIN, and the backend is
+	// reset, so that it cannot take its next write for delivered, or an upload that has yet to begin for an empty one.
 	streamQuietFeed
 	// A stream at rest gets a FIN. It is idle, or its protocol shows a cut by itself.
 	streamAtRest
@@ -41,11 +41,11 @@ func (s *byteStream) idleState() streamState {
 	}
 	flowedUp, flowedDown := !session.WasSentNothing(s.p.backend), !session.WasSentNothing(s.p.client)
 	switch {
-	case flowedUp == flowedDown:
+	case flowedUp && flowedDown:
 		return streamAtRest
 	case isBytes(s.p.backend) && streamOf(s.p.backend).HasEOF(): // The client has its FIN, and endBoth resets the backend.
 		return streamAtRest
-	case flowedDown && !s.traffic.hadTransfer():
+	case !flowedUp && !s.traffic.hadTransfer():
 		return streamQuietFeed
 	}
 	return streamActive

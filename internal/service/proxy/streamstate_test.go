@@ -72,7 +72,6 @@ func TestDrainEndsAStreamByItsTraffic(t *testing.T) {
 		"a slow download in a pause":     {[]any{row, s, row, idleTime - s}, "reset"},
 		"a half-closed client":           {[]any{query, clientCloses{}}, "reset"},
 		"a long half-closed client":      {[]any{query, clientCloses{}, 2 * idleTime}, "reset"},
-		"unused":                         {nil, "FIN"},
 		"idle after a download":          {[]any{query, download, s, download, idleTime}, "FIN"},
 		"idle after an upload":           {[]any{upload, row, idleTime}, "FIN"},
 		"a paused one-way download":      {[]any{download, s, download, time.Hour}, "reset"},
@@ -117,7 +116,7 @@ func TestCutOfASilentOneWayStreamResetsItsSender(t *testing.T) {
 		"a kick":            func(c session.Session) { c.Worker().Kill(c, wsproto.CodeNormal) },
 		"a removed service": func(c session.Session) { session.Revoke(c, session.ByServer, wsproto.CodeGoingAway, "") },
 	} {
-		for step, clientEnd := range map[any]string{clientSays("half of a file"): "reset", backendSays("news"): "FIN"} {
+		for step, clientEnd := range map[any]string{clientSays("half of a file"): "reset", backendSays("news"): "FIN", time.Second: "FIN"} {
 			t.Run(fmt.Sprint(name, "/", step), func(t *testing.T) {
 				r, near, far := connectedStream(t)
 				r.playStream(near, far, []any{step, time.Minute})

@@ -133,6 +133,9 @@ func (s *Socket) Abort() {
 // lost" message (X) can follow it.
 func (s *Socket) Revoke(code wsproto.Code, reason string) {
 	session.DiscardBuffered(s.recv)
+	if s.awaitsLastReplies() { // The backend has the client's own close, so only the client can learn of the loss.
+		code = session.RemovalCode(code)
+	}
 	s.code = code
 	s.flags |= endDue | revoked
 	if s.link == nil || !websocket.IsInFrame(s.link) || s.State != session.StateOpen || s.recv.Pair() == nil {

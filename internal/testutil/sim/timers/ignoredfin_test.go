@@ -85,7 +85,7 @@ func TestBackendLearnsAtOnceThatATCPClientIsRemoved(t *testing.T) {
 		remove func(*member)
 		want   ws.StatusCode
 	}{
-		"kick": {func(m *member) { m.mustRun("kick --yes service=app") }, ws.StatusNormalClosure},
+		"kick": {func(m *member) { m.mustRun("kick --yes service=app") }, ws.StatusGoingAway},
 		"revocation": {func(m *member) {
 			m.r.must(m.Reload(document(m.host, app("accept-options", elements("kz:client.deny", "10.0.0.0/8")))))
 		}, ws.StatusPolicyViolation},

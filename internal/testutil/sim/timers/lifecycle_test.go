@@ -65,7 +65,7 @@ var lifecycles = []struct {
 		"remove service":  "FIN | FIN",
 		"revoke address":  "FIN | FIN",
 		"revoke user":     "open",
-		"kick":            "FIN | FIN",
+		"kick":            "FIN | reset",
 		"gradual drain":   "FIN | FIN",
 		"finishing drain": "FIN after 5s | FIN after 5s",
 		"stop":            "FIN | FIN | exit",

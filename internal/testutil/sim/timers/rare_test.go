@@ -80,6 +80,22 @@ func TestRareScenarios(t *testing.T) {
 			"latency=drifting listen-queue=short limit=rate resend=status session=grace event=drain checks=connect-only hold=on deploy=rolling",
 		"KAAZING's library gives up a close that waits behind its upload": "sessions 782089736 client=emulated tls=on path=handover " +
 			"up=many backend-pace=busy",
+		"a TCP client that only writes learns that its backend has left": "sessions 887276527 client=tcp path=tiers down=few " +
+			"closer=backend other=fails failure=writes-on",
+		"a kick resets the backend of a stream that has carried nothing yet": "sessions 935111569 backend=tcp path=tunnel option=gradual " +
+			"event=kick target=back up=many replies=on client-pace=crawls backend-pace=busy closer=backend begins=lost-syn " +
+			"frames=slow-fragments compression=gateway payload=random reason=longest",
+		"a kick resets a TCP backend although the client does not answer": "sessions 221181994 backend=tcp tls=on option=small-buffers " +
+			"event=kick up=few down=many replies=on client-pace=pauses backend-pace=pauses closes=later other=mute attempt=retry " +
+			"compression=gateway",
+		"a kick does not answer the close of a resumable client": "sessions 135933232 client=resumable tls=on path=http.proxy " +
+			"option=gradual event=kick up=few down=pings replies=on client-pace=crawls other=mute begins=slow-handshake " +
+			"frames=slow-fragments compression=gateway payload=random reason=short window=small",
+		"a shutdown does not complete an upload that has yet to arrive": "sessions 964518456 backend=tcp path=tunnel event=stop " +
+			"target=back up=large replies=on client-pace=pauses backend-pace=busy closer=backend closes=later other=mute attempt=retry " +
+			"begins=slow-handshake frames=slow-frame compression=gateway payload=mixed heartbeats=on",
+		"a drain resets the TCP backend of an event stream": "sessions 1 client=events backend=tcp event=drain down=steady " +
+			"client-pace=pauses backend-pace=stalls closer=backend",
 		"a redirect to its own name leads to no drained replica": "backends 294441507 client=get traffic=steady replicas=hash pool=one-name " +
 			"workers=pooled illness=redirects resend=redirects event=drain",
 	} {
