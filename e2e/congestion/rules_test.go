@@ -19,6 +19,7 @@ const (
 	lostUp    rule = "lost-up"    // the backend lacks what the client sent before its Close
 	lostDown  rule = "lost-down"  // the client lacks what the backend sent before its Close
 	backlog   rule = "backlog"    // the gateway's own Close overtook messages that were sent before the operator's action
+	silent    rule = "silent"     // bytes were lost, and both ends saw a regular end
 	wrongCode rule = "close-code" // the ends were told different codes, or one that nobody sent
 	noPong    rule = "no-pong"    // the latest ping of an open connection got no pong
 	cut       rule = "cut"        // the connection failed while it was open and both ends made progress
@@ -36,7 +37,7 @@ type finding struct {
 }
 
 func (f finding) isDataLoss() bool {
-	return slices.Contains([]rule{corrupt, lostUp, lostDown, backlog}, f.rule)
+	return slices.Contains([]rule{corrupt, lostUp, lostDown, backlog, silent}, f.rule)
 }
 
 // A direction is the stream from one end to the other.
@@ -63,6 +64,9 @@ func (l *ledger) findings() (list []finding) {
 	for _, d := range l.directions() {
 		if n := l.firstWrongMessage(d); n > 0 {
 			add(corrupt, "message %d at the %s is not what was sent", n, d.receiver)
+		}
+		if n := l.silentlyLost(d); n > 0 {
+			add(silent, "the %s lacks %d bytes, and neither end got an error", d.receiver, n)
 		}
 	}
 	if l.clientSaw.missedPong {
@@ -97,6 +101,27 @@ func (l *ledger) findings() (list []finding) {
 		add(wrongCode, "want one code of %v at both ends", l.sentCodes())
 	}
 	return list
+}
+
+// silentlyLost returns how many bytes of d were lost with a success at both ends. No other rule's exception applies. Only a
+// WebSocket that has closed is owed less: KAAZING's library reads no more, and any other closes its socket at the answer,
+// which a gateway may give for a sender that pauses.
+func (l *ledger) silentlyLost(d direction) int {
+	hasSucceeded := func(a account) bool {
+		return a.writeErr == nil && (a.told == ws.StatusNormalClosure || a.told == ws.StatusNoStatusRcvd || a.told >= 3000)
+	}
+	if len(l.directions()) == 1 || !hasSucceeded(d.from) || !hasSucceeded(d.to) {
+		return 0
+	}
+	owed := d.from.sentBytes
+	switch {
+	case !d.to.closedFirst, d.lost == lostUp && l.path.backend == tcpBackend:
+	case d.lost == lostDown && l.path.client == emulatedClient:
+		owed = 0
+	default:
+		owed = d.from.bytesSentBefore(d.to.closedAt)
+	}
+	return owed - d.to.receivedBytes
 }
 
 // firstWrongMessage counts from 1, and returns 0 if all that arrived was sent.
@@ -190,7 +215,7 @@ func (l *ledger) hasRightCodes() bool {
 	isRight := func(a account) bool { return slices.Contains(codes, a.told) || isAbnormal(a.told) && l.metDeadline(a) }
 	isClientRight := isRight(l.clientSaw) || l.path.client == emulatedClient && l.clientSaw.told == ws.StatusNoStatusRcvd
 	switch {
-	case l.path.backend == tcpBackend && l.clientSaw.closedFirst && l.clientSaw.sentBytes == 0: // a feed may be reset
+	case l.path.backend == tcpBackend && l.clientSaw.closedFirst && l.mayHaveLeftFeed(): // which is reset
 		return isClientRight
 	case l.path.backend == tcpBackend:
 		return isClientRight && (l.backendSaw.told == ws.StatusNormalClosure || l.wasClosedByGateway())
@@ -204,6 +229,11 @@ func (l *ledger) hasRightCodes() bool {
 		return isClientRight && isRight(l.backendSaw)
 	}
 	return isClientRight
+}
+
+// mayHaveLeftFeed reports whether the client has only listened, or has left bytes of its backend behind.
+func (l *ledger) mayHaveLeftFeed() bool {
+	return l.clientSaw.sentBytes == 0 || l.clientSaw.receivedBytes < l.backendSaw.sentBytes
 }
 
 // hasEmulatedClientLeftBacklog reports whether the close of an emulated client crossed that of its backend, whose

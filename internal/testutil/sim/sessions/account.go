@@ -82,6 +82,14 @@ func (a *account) sent() int {
 	return a.sends[len(a.sends)-1].total
 }
 
+// written is like sent, but leaves out a message whose write has yet to return.
+func (a *account) written() int {
+	if n := len(a.sends); a.blockedUntil == horizon && n > 0 {
+		return (&account{sends: a.sends[:n-1]}).sent()
+	}
+	return a.sent()
+}
+
 // sentBefore returns the number of bytes that were sent before t.
 func (a *account) sentBefore(t time.Duration) (total int) {
 	for _, s := range a.sends {

@@ -83,6 +83,9 @@ func (e *end) checkEnded(o *scenario.Outcome, symptom string, due time.Duration)
 	if !e.isAttentive() || e.hitsOnlyConnection() {
 		return
 	}
+	if e.isRemoval() && e.other.closedAt != 0 && e.other.endedAt() < e.subject.eventAt { // nobody was left to remove
+		return
+	}
 	if !e.isClient() && !e.other.answersAtOnce() { // the backend may be told only after the client has answered
 		return
 	}

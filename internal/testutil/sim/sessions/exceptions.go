@@ -52,7 +52,8 @@ func (e *end) isCutByAction() bool {
 	if !e.wasInterrupted() || !e.hasFailedSince(e.subject.eventAt) {
 		return false
 	}
-	return e.isStreamAtTarget() || e.hitsOnlyConnection() || e.wasRevoked() && (e.verdict == revoked || !e.isAtRest())
+	isOnlyOneToTell := e.carrier == "tcp" && !e.other.hasCodes() && e.missing() == 0
+	return e.isStreamAtTarget() || e.hitsOnlyConnection() || isOnlyOneToTell || e.wasRevoked() && (e.verdict == revoked || !e.isAtRest())
 }
 
 // isOvertaken reports whether e lacks only bytes that a close has overtaken: its own, if that does not wait for the other end,
@@ -122,7 +123,8 @@ func (e *end) hasNoFailureToTell() bool {
 	knowsNoFailure := e.carrier == "emulated" || e.carrier == "events"
 	passesFIN := o.script.manner == "half-closes" && (o.carrier == "tcp" || e.carrier == "tcp" && e.missing() == 0)
 	hasWholeResponse := o.script.response == "ends-early" && e.handled == o.script.dialect.length
-	needsNoAnswer := e.hasNothingToConfirm() || e.closesAlone() && o.carrier == "events"
+	isUnusedBackend := !e.isClient() && e.carrier == "tcp" && o.carrier != "tcp" && e.sent()+e.handled == 0
+	needsNoAnswer := e.hasNothingToConfirm() || e.closesAlone() && o.carrier == "events" || isUnusedBackend
 	isAnsweredAtOnce := needsNoAnswer && (e.verdict == e.script.code || !e.hasCodes())
 	return knowsNoFailure || passesFIN || hasWholeResponse || isAnsweredAtOnce
 }

@@ -83,6 +83,7 @@ func TestSilentLossHasTwoExcuses(t *testing.T) {
 		"with another code":    {"other=other-code", func(s, _ *record) { s.client.handled, s.client.verdict = 100, otherCode }, found},
 		"the receiver is told": {"", func(s, _ *record) { s.client.handled, s.client.verdict = 100, broken }, ""},
 		"the sender is told":   {"", func(s, _ *record) { s.client.handled, s.backend.verdict = 100, goingAway }, ""},
+		"a write is under way": {"", func(s, _ *record) { s.client.handled, s.backend.blockedUntil = 100, horizon }, ""},
 		"a write is refused":   {"backend=tcp", func(s, _ *record) { s.client.handled, s.backend.wasRefused = 100, true }, ""},
 
 		"the control loses as much": {"", func(s, c *record) { s.client.handled, c.client.handled = 100, 100 }, ""},

@@ -11,7 +11,7 @@ import (
 // checkSilentLoss finds bytes that were lost with a success at both ends. It has two excuses, and no exception applies to it.
 func (e *end) checkSilentLoss(o *scenario.Outcome) {
 	switch {
-	case e.missing() == 0 || !e.hasSeenSuccess() || !e.other.hasSeenSuccess():
+	case e.handled >= e.other.written() || !e.hasSeenSuccess() || !e.other.hasSeenSuccess():
 	case e.missing() <= e.missingDirectly():
 		o.Count("bytes lost with a success at both ends, as without a gateway")
 	case e.hadClosedForGood():
