@@ -2,13 +2,21 @@
 
 package engine
 
-import "time"
+import (
+	"math"
+	"time"
+)
 
-// vanishedInterval is the time between two searches for vanished clients.
-const vanishedInterval = time.Second
+const (
+	// vanishedInterval is the time between two searches for vanished clients.
+	vanishedInterval = time.Second
+	// transferBacklog is the number of undelivered bytes from which a conn counts as being in a transfer.
+	transferBacklog = 64 << 10
+)
 
 // ResetVanished resets, from now until the engine stops, each accepted conn whose peer has answered no retransmission
 // for about timeout. Closed gets [ErrSendTimeout]. A peer that only reads slowly still answers, and is left alone.
+// So is one that falls silent in a transfer, which is worth waiting for if the outage is short.
 //
 // It is meant for a shutdown, since it polls every conn. It finds none where [Conn.Unanswered] cannot tell. Loop only.
 func (l *Loop) ResetVanished(timeout time.Duration) {
@@ -28,6 +36,8 @@ func (l *Loop) searchVanished(timeout time.Duration, suspects map[*Conn]time.Dur
 		since, isSuspect := suspects[c]
 		switch {
 		case silence == 0:
+		case !isSuspect && silence < timeout && c.Pending()+c.unacked() >= transferBacklog:
+			next[c] = math.MaxInt64
 		case !isSuspect:
 			next[c] = now - min(silence, vanishedInterval)
 		case min(silence, now-since) < timeout:

@@ -62,11 +62,16 @@ func TestShutdownDoesNotWaitForAVanishedClient(t *testing.T) {
 	}
 }
 
-// A download survives a shutdown if its client stops reading for long, or loses its network for a short time.
+// A download survives a shutdown if its client stops reading for long, or loses its network for a while.
 func TestShutdownWaitsForAClientThatIsOnlySlow(t *testing.T) {
 	const size = 32 << 20
 	for name, disturb := range map[string]func(*rig){
 		"a stalled reader": func(*rig) { time.Sleep(20 * time.Second) },
+		"a long outage": func(r *rig) {
+			unblock := r.block(nil, r.Host("phone"))
+			time.Sleep(12 * time.Second)
+			unblock()
+		},
 		"short outages": func(r *rig) {
 			for range 3 {
 				unblock := r.block(nil, r.Host("phone"))
