@@ -36,7 +36,7 @@ func gatewayOn(host string, gateways []*member) *member {
 func TestGreetingAndResetBeforeTheConnectIsPolled(t *testing.T) {
 	const greeting, delay = "421 too many connections\r\n", 50 * time.Millisecond
 	onEachRoute(t, func(r *rig, start func(*rig) []*member) {
-		r.listen("backend", func(l net.Listener) {
+		r.listen("operator", func(l net.Listener) {
 			for c, err := l.Accept(); err == nil; c, err = l.Accept() {
 				_, _ = io.WriteString(c, greeting) // A probe may have left.
 				r.must(errors.Join(c.(*net.TCPConn).SetLinger(0), c.Close()))
@@ -122,7 +122,7 @@ func TestPausedUploadIsNotCompleted(t *testing.T) {
 			t.Run(name+"/"+host, func(t *testing.T) {
 				onEachRoute(t, func(r *rig, start func(*rig) []*member) {
 					uploads := make(chan net.Conn, 1)
-					server := r.listen("backend", func(l net.Listener) {
+					server := r.listen("operator", func(l net.Listener) {
 						for c, err := l.Accept(); err == nil; c, err = l.Accept() {
 							if n, _ := c.Read(make([]byte, 100)); n > 0 { // A probe sends nothing.
 								uploads <- c

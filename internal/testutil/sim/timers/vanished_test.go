@@ -83,7 +83,7 @@ func TestShutdownWaitsForAClientThatIsOnlySlow(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			simulate(t, func(r *rig) {
-				r.listen("backend", func(l net.Listener) {
+				r.listen("operator", func(l net.Listener) {
 					for c, err := l.Accept(); err == nil; c, err = l.Accept() {
 						_, err := c.Write(make([]byte, size))
 						r.must(errors.Join(err, c.Close()))
