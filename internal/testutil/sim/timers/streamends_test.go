@@ -6,6 +6,7 @@ import (
 	"errors"
 	"io"
 	"net"
+	"net/netip"
 	"slices"
 	"strings"
 	"syscall"
@@ -46,7 +47,7 @@ func TestGreetingAndResetBeforeTheConnectIsPolled(t *testing.T) {
 		time.Sleep(5 * time.Second)
 		isDialing := false
 		r.Filter(func(p kernel.Packet) kernel.Verdict {
-			if p.To.Addr() != r.Host("backend").Addr || isDialing {
+			if p.To != netip.AddrPortFrom(r.Host("operator").Addr, 80) || isDialing {
 				return kernel.Verdict{}
 			}
 			isDialing = true
@@ -67,7 +68,7 @@ func TestGreetingAndResetBeforeTheConnectIsPolled(t *testing.T) {
 
 func TestStreamWithoutABackendIsReset(t *testing.T) {
 	onEachRoute(t, func(r *rig, start func(*rig) []*member) {
-		backend := r.serveTCPEcho("backend")
+		backend := r.serveTCPEcho("operator")
 		start(r)
 		time.Sleep(5 * time.Second)
 		backend.Kill()
@@ -93,7 +94,7 @@ func TestRejectedStreamIsReset(t *testing.T) {
 
 func TestUpgradeResetsTheActiveStreamOfADeniedClient(t *testing.T) {
 	simulate(t, func(r *rig) {
-		r.serveTCPEcho("backend")
+		r.serveTCPEcho("operator")
 		m := streamRoutes["one proxy"](r)[0]
 		client := r.dialEntrance()
 		_, err := io.WriteString(client, "a line")
