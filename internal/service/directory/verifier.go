@@ -154,7 +154,11 @@ func (h *Handler) compare(name string, p filePair) (matches bool, err error) {
 		return false, err
 	}
 	if log := h.options.Logger; !matches && p.isQuiet && log != nil { // During a deploy, the two may differ for a moment.
-		log.Warn("precompressed file ignored", "file", filepath.Join(h.dir, siblingName), "reason", errOtherContent.Error(), "remedy", "rebuild or delete it")
+		remedy := "rebuild or delete it"
+		if p.coding == compression.Zstd {
+			remedy += "; browsers cannot decompress a window above 8 MiB, as zstd --long writes"
+		}
+		log.Warn("precompressed file ignored", "file", filepath.Join(h.dir, siblingName), "reason", errOtherContent.Error(), "remedy", remedy)
 	}
 	return matches, nil
 }
