@@ -12,14 +12,15 @@ import (
 // to earlier content states its length, so the exact size needs no window. With hasContext, references may reach into
 // earlier messages.
 //
-// The error is a *CloseError: 1009 if the content passes the limits that [Inflate] has for maxOut, and 1007 if src is
-// not deflate. A message must end with a block (RFC 7692 §7.2.1), or else a receiver that keeps its context would read
+// The error is a *CloseError: 1009 if the content exceeds maxOut, and 1007 if src is not deflate. Unlike [Inflate],
+// it sets no limit on the ratio of compression, since its cost does not grow with the content.
+// A message must end with a block (RFC 7692 §7.2.1), or else a receiver that keeps its context would read
 // the next one differently than Measure does. Text is not checked. Measure is safe for any goroutine.
 func Measure(src []byte, maxOut int64, hasContext bool, pause Pause) (err error) {
 	m := measures.Get().(*measure)
 	m.buf = append(append(append(m.buf[:0], src...), flushTail...), make([]byte, 2*8)...)
 	m.end = len(src) + len(flushTail)
-	m.at, m.bits, m.n, m.size, m.streams, m.limit = 0, 0, 0, 0, 0, inflateLimit(len(src), maxOut)
+	m.at, m.bits, m.n, m.size, m.streams, m.limit = 0, 0, 0, 0, 0, (&Limits{MaxMessage: maxOut}).maxMessage(false)
 	if m.history = 0; hasContext {
 		m.history = window
 	}

@@ -102,8 +102,8 @@ func TestMeasureNeedsWholeBlocks(t *testing.T) {
 			t.Errorf("%s: got %d, want %d", name, got, tt.want)
 		}
 	}
-	if got := measuredCode(Deflate(nil, make([]byte, 2*inflateFree)), -1, true); got != CodeTooBig {
-		t.Errorf("beyond the ratio: got %d, want %d", got, CodeTooBig)
+	if got := measuredCode(Deflate(nil, make([]byte, 2*inflateFree)), 2*inflateFree, true); got != 0 {
+		t.Errorf("beyond the ratio of Inflate: got %d, want none", got)
 	}
 }
 

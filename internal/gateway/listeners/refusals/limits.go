@@ -45,7 +45,7 @@ type limitText struct {
 
 var limitTexts = [numLimits]limitText{
 	messageFromClient: {"the client sent a message that is too large", "ws.maximum.message.size",
-		"raise ws.maximum.message.size in the <accept-options> of the service; above 1 MiB, a compressed message may inflate 256-fold at most", slog.LevelWarn},
+		"raise ws.maximum.message.size in the <accept-options> of the service; above 1 MiB, a message that the gateway decompresses may inflate 256-fold at most", slog.LevelWarn},
 	messageToClient: {"a message is too large for an emulated WebSocket or event stream", "kz:maximum.pending.bytes",
 		"send smaller messages; for emulated WebSockets raise kz:maximum.pending.bytes in <accept-options>; an event has at most 1 MiB", slog.LevelWarn},
 	messageToEmulatedBackend: {"a message is too large for a wse backend", "",
