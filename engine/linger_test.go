@@ -49,3 +49,22 @@ func TestWriterIsResetBehindTheResponseAndItsFIN(t *testing.T) {
 		})
 	}
 }
+
+// A flood of silent clients that are turned away must not use up the descriptors.
+func TestBriefLingeringIsBounded(t *testing.T) {
+	l := &Loop{engine: start(t, Options{Loops: 1}), lingering: make(map[*Conn]time.Duration)}
+	delays := func(d time.Duration, f flags) bool {
+		return (&Conn{handler: lingerer{time: d}, flags: f}).delaysReset(l)
+	}
+	if delays(tick, flagHeard) || delays(tick, flagEOF) {
+		t.Error("the reset waits after the peer's first event")
+	}
+	for i := range maxBriefLingering {
+		if !delays(tick, 0) {
+			t.Fatalf("reset %d does not wait", i)
+		}
+	}
+	if delays(tick, 0) || !delays(time.Second, flagHeard) {
+		t.Error("at the limit, only a brief wait must be skipped")
+	}
+}

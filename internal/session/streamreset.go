@@ -18,6 +18,9 @@ const (
 	// early response only after finishing their upload.
 	lingerTime  = 2 * time.Second
 	responseAge = time.Second
+	// ConnectLinger is how long the reset of a silent client waits for the client's first event. An immediate reset can
+	// fail the client's connect, and with it a load balancer's TCP check.
+	ConnectLinger = Tick
 )
 
 // A lingerState says whether a peer that keeps sending after the close gets a grace period before the TCP reset.
@@ -134,8 +137,11 @@ func (s *Stream) Discarded(p []byte) bool {
 // LingerTime returns how long the peer may keep sending after the close before it is reset. ok is false if the peer
 // must not be reset, because it is a backend whose replies are being discarded on purpose.
 func (s *Stream) LingerTime() (d time.Duration, ok bool) {
-	if s.linger == lingerOn {
+	switch {
+	case s.linger == lingerOn:
 		d = lingerTime
+	case s.linger == lingerUndecided && s.Side() == ClientSide && s.In.Bytes == 0 && s.Out.IsEmpty():
+		d = ConnectLinger
 	}
 	return d, s.closing == nil || !s.closing.Discards
 }

@@ -149,35 +149,19 @@ func (ls *Listeners) openStream(k *socket, c accepted) engine.Handler {
 // rejectStream resets a TCP client that is not admitted, and returns the handler for its connection. A FIN would look
 // like the end of an empty download, or like the confirmation of an upload.
 func rejectStream(c accepted, why front.Reason) engine.Handler {
-	r := rejectedStream{c: c}
-	if why == front.Draining {
-		// The port may be open only to pass a load balancer's TCP checks, which an immediate reset can fail.
-		c.SetTimeout(session.Tick)
-	} else {
-		r.reset()
+	c.CloseWithReset()
+	c.CloseFast()
+	if why == front.NoRoom || why == front.AtClientLimit {
+		return session.Ignore{}
 	}
-	return r
+	return rejectedStream{}
 }
 
-// A rejectedStream resets its client at the first event.
-type rejectedStream struct {
-	session.Ignore
-	c accepted
-}
+// A rejectedStream delays the reset of its client, so that TCP checks pass.
+type rejectedStream struct{ session.Ignore }
 
-func (r rejectedStream) reset() {
-	r.c.CloseWithReset()
-	r.c.CloseFast()
-}
-
-// Data implements [engine.Handler].
-func (r rejectedStream) Data([]byte) { r.reset() }
-
-// EOF implements [engine.Handler].
-func (r rejectedStream) EOF() { r.reset() }
-
-// Timeout implements [engine.Handler].
-func (r rejectedStream) Timeout() { r.reset() }
+// LingerTime implements [engine.Lingerer].
+func (rejectedStream) LingerTime() (time.Duration, bool) { return session.ConnectLinger, true }
 
 func (ls *Listeners) opener(p *port) func(accepted) engine.Handler {
 	return func(c accepted) engine.Handler {
