@@ -18,6 +18,7 @@ type byteStream struct {
 	traffic  trafficMeter
 	shutdown tlsShutdown
 	fin      finExchange
+	earlyFIN *earlyFIN // earlyFIN is nil unless one awaits [byteStream.judgeEarlyFIN].
 	// silentChecks counts the consecutive checks of a half-closed stream that have found it silent.
 	silentChecks uint8
 	// isDatabase is set if the stream began as MySQL or PostgreSQL does; see [opensDatabaseProtocol].

@@ -79,15 +79,71 @@ func (p *pair) countLoss(cause error, connected bool) {
 		p.logBackend(upstream.Unserved(cause))
 	}
 	if p.client != nil && !p.isCutOff() && p.s.isFailure(cause) {
-		switch {
+		if connected && errors.Is(cause, io.EOF) && !p.sawData && clock()-p.began < minEmptyLifetime {
+			cause = io.ErrUnexpectedEOF // Closing at once without any data is no orderly end.
+		}
+		switch s, backend := p.end.byteStream(), streamOf(p.backend); {
 		case !connected:
 			p.countUnserved(cause)
-		case errors.Is(cause, io.EOF) && !p.sawData && clock()-p.began < minEmptyLifetime:
-			p.lease.Endpoint().Lost(io.ErrUnexpectedEOF, 1) // Closing at once without any data is no orderly end.
+		case s != nil && backend != nil && backend.In.Bytes == 0:
+			s.earlyFIN = &earlyFIN{cause: cause, sent: backend.Out.Volume().Bytes}
 		default:
 			p.lease.Endpoint().Lost(cause, 1)
 		}
 		session.Because(p.client, session.ByFault)
+	}
+}
+
+// minBulkUpload is more bytes than a client sends before it expects a reply, as in a TLS handshake.
+const minBulkUpload = 16 << 10
+
+// An earlyFIN is a FIN that a TCP backend has sent before any data. A backend that only receives begins like that, and so
+// does a port forwarder whose target is gone. Only the former goes on to take bytes without a reset.
+type earlyFIN struct {
+	cause error  // cause is what counts against a backend that does not.
+	sent  uint64 // sent is the number of bytes that the backend had been sent before its FIN.
+}
+
+// hasUpload reports whether backend was sent bytes after its FIN, or a bulk upload, which may have overtaken the FIN.
+func (f *earlyFIN) hasUpload(backend *session.Stream) bool {
+	sent := backend.Out.Volume().Bytes
+	return sent > f.sent || sent >= minBulkUpload
+}
+
+// judgeEarlyFIN counts the backend's [earlyFIN], if any, when its connection ends. Nothing is recorded for a backend that
+// has taken data, since even an orderly loss prompts a probe. wasReset says that the caller has seen a reset. s may be nil.
+func (s *byteStream) judgeEarlyFIN(wasReset bool) {
+	if s == nil || s.earlyFIN == nil {
+		return
+	}
+	fin, backend := s.earlyFIN, streamOf(s.p.backend)
+	s.earlyFIN = nil
+	if wasReset || !fin.hasUpload(backend) || backend.Failure() != session.NoFailure || backend.WasReset() {
+		s.p.lease.Endpoint().Lost(fin.cause, 1)
+	}
+}
+
+// closeAfterEarlyFIN closes a backend whose client has ended, if it may yet reset the bytes that followed its [earlyFIN],
+// and reports whether it did. The connection stays until they are acknowledged. s may be nil.
+func (s *byteStream) closeAfterEarlyFIN(code wsproto.Code) bool {
+	if s == nil || s.earlyFIN == nil || s.fin.isSent { // The inner gateway has waited in [byteStream.holdClose].
+		return false
+	}
+	backend := streamOf(s.p.backend)
+	isInDoubt := s.earlyFIN.hasUpload(backend) && backend.IsUndelivered() && !backend.HasBacklog()
+	s.pollEarlyFIN(isInDoubt)
+	return isInDoubt && backend.CloseWrite(code, "")
+}
+
+// pollEarlyFIN checks for a reset behind the backend's [earlyFIN], which no event reports. With repeats, it does so in
+// each tick until the connection has ended.
+func (s *byteStream) pollEarlyFIN(repeats bool) {
+	switch backend := streamOf(s.p.backend); {
+	case s.earlyFIN == nil:
+	case backend.WasReset():
+		s.judgeEarlyFIN(true)
+	case repeats && backend.IsUndelivered():
+		s.p.w.Loop.After(session.Tick, func() { s.pollEarlyFIN(true) })
 	}
 }
 

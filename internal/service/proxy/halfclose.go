@@ -125,6 +125,7 @@ func (p *pair) Timeout(backend *session.Stream) {
 		p.watchHalfClosedClient()
 	case p.isCutOff():
 	case session.HasPeerGone(backend):
+		p.end.stream.judgeEarlyFIN(true)
 		backend.Abort()
 	case p.end.stream.checkSilence():
 		p.end.stream.endBoth(normalFrame)

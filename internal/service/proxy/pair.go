@@ -264,6 +264,7 @@ func (p *pair) Closed(ch session.Channel, code wsproto.Code, reason []byte) {
 // the client.
 func (p *pair) backendClosed(code wsproto.Code, reason []byte) {
 	backend, cause := p.backend, p.backend.Cause()
+	p.end.byteStream().judgeEarlyFIN(false)
 	p.backend = nil
 	p.countSend(backend)
 	p.recordEnd(code, cause)

@@ -180,6 +180,7 @@ func (s *byteStream) holdClose() bool {
 func (s *byteStream) checkWrite(backend *session.Stream) {
 	switch p := s.p; {
 	case backend.WasReset():
+		s.judgeEarlyFIN(true)
 		session.MarkWriteRefused(backend, p.client)
 		backend.Abort()
 		if p.hasClientClosed() && !backend.IsIncomplete() {
@@ -230,6 +231,7 @@ func (s *byteStream) checkFIN() {
 	case s.fin.awaitsAck, s.fin.isSent && ws == p.client && p.hasClientClosed(): // A snapshot lacks awaitsAck.
 		s.checkWrite(tcp)
 	case s.fin.isSent && session.HasPeerGone(tcp):
+		s.judgeEarlyFIN(true)
 		tcp.Abort()
 		s.endBoth(goingAwayFrame)
 	case s.checkSilence():

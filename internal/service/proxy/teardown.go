@@ -224,6 +224,7 @@ func (t *teardown) closeBackend() {
 		frame.code = wsproto.CodeNormal
 	}
 	switch code := cmp.Or(frame.code, wsproto.CodeNormal); {
+	case p.client == nil && t.stream.closeAfterEarlyFIN(code):
 	case p.client == nil:
 		p.backend.Close(code, frame.reason)
 	case t.stream.sendClientFIN():
