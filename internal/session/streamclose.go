@@ -19,9 +19,9 @@ const (
 	replyTime = 45 * time.Second
 	// shutdownReplyTime is how long a shutdown waits for a closing TCP backend to read the last data sent to it.
 	shutdownReplyTime = 15 * time.Second
-	// feedTime is how long the answer to a Close frame waits for a TCP peer that keeps sending. It is short, because a
-	// feed may never end.
-	feedTime = 2 * time.Second
+	// backlogTime is how long the answer to a client's Close frame is delayed to deliver a backlog from its TCP backend.
+	// It is short, because a slow client might never catch up with a backend that keeps sending.
+	backlogTime = 2 * time.Second
 )
 
 // A streamClosing is the state of a [Stream] after CloseWrite. A snapshot stores its exported fields.
@@ -29,6 +29,7 @@ type streamClosing struct {
 	Discards  bool // The other side has gone, so the peer's bytes are read and discarded.
 	HasAll    bool // The peer's host has acknowledged all that was sent to it.
 	HoldsFIN  bool // Our FIN waits for the end of the peer's backlog; see [CloseAfterBacklog].
+	owesReply bool // The close has come right behind bytes that the peer has not replied to.
 	clock     CloseClock
 	interval  time.Duration // interval is the time until the next check.
 	readAt    uint32        // readAt is the tick of the latest read, or of CloseWrite if there was none since.
@@ -76,11 +77,19 @@ func (s *Stream) beginClosing() {
 	if !hasAll && s.Side() == BackendSide {
 		s.t.Receipts().Request()
 	}
-	(&streamClosing{HasAll: hasAll}).start(s)
+	c := &streamClosing{HasAll: hasAll, owesReply: s.tail.isUnanswered && since(s.Worker(), s.sentAt) <= Tick}
+	c.start(s)
+	if hasAll && !c.owesReply && s.Side() == BackendSide && c.peer(s).IsAwaited() { // Nothing is worth a tick's wait.
+		s.Worker().Loop.Post(func() {
+			if s.closing == c && !s.IsReported() {
+				c.check(s)
+			}
+		})
+	}
 }
 
 // CloseAfterBacklog is [Stream.CloseWrite] for a paused backend, which may be a feed that its client never catches up
-// with. The FIN waits until the pause is over. If that takes longer than feedTime, the client is answered, and the backend
+// with. The FIN waits until the pause is over. If that takes longer than backlogTime, the client is answered, and the backend
 // ends with a reset: it would take a FIN for a sign that its bytes have arrived. A backend that is still receiving its
 // input is no feed, and gets its FIN at once.
 func CloseAfterBacklog(s *Stream) {
@@ -286,17 +295,16 @@ func (c *streamClosing) check(s *Stream) {
 }
 
 // hasWaitedForFIN reports whether the other side's close is to be answered although the peer has sent no FIN, which some
-// never do. The peer's bytes are delivered until it has been silent for earlyAnswerTime, or has sent for feedTime. Time
-// in which the gateway has held it up does not count once our FIN is out, since the peer may have finished by then.
+// never do. Only a backlog and a reply delay that. Once our FIN is out, a backlog is delivered in full, since the peer
+// may have finished and could not be told of a loss.
 func (c *streamClosing) hasWaitedForFIN(w *Worker, peer *ClosingPeer) bool {
 	switch {
 	case c.HoldsFIN:
-		return since(w, c.clock.began) >= feedTime
+		return since(w, c.clock.began) >= backlogTime
 	case peer.IsPaused && c.clock.countsPauses(w.Ticks(), peer):
 		return false
 	}
-	free := since(w, c.clock.held)
-	return min(free, since(w, c.readAt)) >= earlyAnswerTime || free >= feedTime
+	return !c.owesReply || since(w, c.clock.held) >= earlyAnswerTime
 }
 
 // hasReplyTime reports whether to keep a closing backend connection open for further replies. The limit, replyTime,

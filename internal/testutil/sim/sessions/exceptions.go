@@ -122,11 +122,12 @@ func (e *end) hasNoFailureToTell() bool {
 	o := e.other
 	knowsNoFailure := e.carrier == "emulated" || e.carrier == "events"
 	passesFIN := o.script.manner == "half-closes" && (o.carrier == "tcp" || e.carrier == "tcp" && e.missing() == 0)
+	isRelayedAsFIN := e.Is("path", "relay") && e.carrier == "tcp" && o.carrier == "websocket"
 	hasWholeResponse := o.script.response == "ends-early" && e.handled == o.script.dialect.length
-	isUnusedBackend := !e.isClient() && e.carrier == "tcp" && o.carrier != "tcp" && e.sent()+e.handled == 0
+	isUnusedBackend := !e.isClient() && e.carrier == "tcp" && o.carrier != "tcp" && o.sent()+o.handled == 0
 	needsNoAnswer := e.hasNothingToConfirm() || e.closesAlone() && o.carrier == "events" || isUnusedBackend
 	isAnsweredAtOnce := needsNoAnswer && (e.verdict == e.script.code || !e.hasCodes())
-	return knowsNoFailure || passesFIN || hasWholeResponse || isAnsweredAtOnce
+	return knowsNoFailure || passesFIN || isRelayedAsFIN || hasWholeResponse || isAnsweredAtOnce
 }
 
 // isHeldUp reports whether e has waited for a timeout of an end that has stopped working without a sign, or for an end that

@@ -105,7 +105,7 @@ func (e *end) hasAllSentBefore(t time.Duration) bool {
 			return sender.sentBefore(t)-e.handled <= gatewayBytes
 		}
 	}
-	if sender.script.dialect.stallsAt > 0 && len(sender.sends) > 0 && t < sender.sends[0].at+stallTime+transitTime {
+	if sender.isStalledAt(t) {
 		return true
 	}
 	due := sender.sentBefore(t - transitTime)
@@ -113,6 +113,11 @@ func (e *end) hasAllSentBefore(t time.Duration) bool {
 		due -= sender.outboxBytes()
 	}
 	return e.handled >= due
+}
+
+// isStalledAt reports whether the end of e's first message had yet to reach a gateway at t.
+func (e *end) isStalledAt(t time.Duration) bool {
+	return e.carrier != "tcp" && e.script.dialect.stallsAt > 0 && len(e.sends) > 0 && t < e.sends[0].at+stallTime+transitTime
 }
 
 // hasNothingToConfirm reports whether e has closed without having sent a message.

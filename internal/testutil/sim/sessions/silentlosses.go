@@ -2,11 +2,7 @@
 
 package sessions
 
-import (
-	"time"
-
-	"github.com/kzfast/kzfast/internal/testutil/sim/scenario"
-)
+import "github.com/kzfast/kzfast/internal/testutil/sim/scenario"
 
 // checkSilentLoss finds bytes that were lost with a success at both ends. It has two excuses, and no exception applies to it.
 func (e *end) checkSilentLoss(o *scenario.Outcome) {
@@ -26,8 +22,7 @@ func (e *end) checkSilentLoss(o *scenario.Outcome) {
 // hiding any other: a gateway has answered the Close frame of a slow reader for an end that did not, and that end has
 // sent more while the answer lay unread.
 func (e *end) lossSymptom() string {
-	const earliestAnswer = 100 * time.Millisecond
-	if e.hasCodes() && e.closesAlone() && e.isSlow() && e.handled >= e.other.sentBefore(e.closedAt+earliestAnswer) {
+	if e.hasCodes() && e.closesAlone() && e.isSlow() && e.hasAllSentBefore(e.closedAt) {
 		return "silent-loss-behind-answer"
 	}
 	return "silent-loss-" + e.script.name
@@ -38,7 +33,8 @@ func (e *end) hasSeenSuccess() bool { return e.verdict != untold && !e.hasSeenFa
 // hadClosedForGood reports whether e had closed of its own accord, and took no more input when the missing bytes would have
 // arrived. A half-close is not enough, nor is a Close frame until its sender has read the answer.
 func (e *end) hadClosedForGood() bool {
-	hasFinished := e.hasCodes() && e.closedAt != 0 && e.handled >= e.other.sentBefore(e.toldAt-transitTime)
+	lacksOnlyLater := e.handled >= e.other.sentBefore(e.toldAt-transitTime) || e.other.isStalledAt(e.toldAt)
+	hasFinished := e.hasCodes() && e.closedAt != 0 && lacksOnlyLater
 	return e.hasStoppedReading() || hasFinished
 }
 

@@ -74,10 +74,12 @@ func TestClientThatClosesBehindItsRequestGetsTheReply(t *testing.T) {
 
 func TestBackendThatNeverClosesDoesNotHoldUpItsClient(t *testing.T) {
 	for name, tt := range map[string]struct {
-		interval, limit time.Duration
+		interval, stay, limit time.Duration
 	}{
-		"silent": {time.Hour, time.Second},
-		"a feed": {100 * time.Millisecond, 3 * time.Second},
+		"silent":                   {time.Hour, time.Second, 10 * time.Millisecond},
+		"a feed":                   {100 * time.Millisecond, time.Second, 10 * time.Millisecond},
+		"silent, behind a message": {time.Hour, 0, time.Second},
+		"a feed, behind a message": {100 * time.Millisecond, 0, time.Second},
 	} {
 		t.Run(name, func(t *testing.T) {
 			simulate(t, func(r *rig) {
@@ -87,6 +89,7 @@ func TestBackendThatNeverClosesDoesNotHoldUpItsClient(t *testing.T) {
 					}
 				})
 				r.must(wsutil.WriteClientBinary(s, []byte("subscribe")))
+				time.Sleep(tt.stay)
 				began := time.Now()
 				r.closeAndRead(s, 1<<20)
 				if took := time.Since(began); took > tt.limit {
