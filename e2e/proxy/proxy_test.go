@@ -5,12 +5,14 @@ package proxy
 import (
 	"bufio"
 	"bytes"
+	"errors"
 	"fmt"
 	"io"
 	"net"
 	"slices"
 	"strings"
 	"sync"
+	"syscall"
 	"testing"
 	"time"
 
@@ -450,8 +452,8 @@ func TestProxyEnds(t *testing.T) {
 		c.Take(4)
 		c.Conn.(*net.TCPConn).SetLinger(0)
 		c.Close()
-		if err := <-gone; err != io.EOF {
-			t.Errorf("back end saw %v, want FIN", err)
+		if err := <-gone; !errors.Is(err, syscall.ECONNRESET) {
+			t.Errorf("back end saw %v, want a reset", err)
 		}
 	})
 	t.Run("refused", func(t *testing.T) {

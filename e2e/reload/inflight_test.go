@@ -487,6 +487,6 @@ func TestUpgradeEndsOnlyTheRequestsThatTheNewFilesWithdraw(t *testing.T) {
 	}
 	upgrade(s.Member)
 	stays.expectEnd(syscall.ECONNRESET)
-	staysServer.expectEnd(io.EOF)
+	staysServer.expectEnd(syscall.ECONNRESET)
 	s.AwaitGauges("gateway_http_requests_in_flight", "gateway_sessions")
 }
