@@ -77,16 +77,11 @@ func (s *Stream) beginClosing() {
 	if !hasAll && s.Side() == BackendSide {
 		s.t.Receipts().Request()
 	}
-	c := &streamClosing{HasAll: hasAll, owesReply: s.tail.isUnanswered && since(s.Worker(), s.sentAt) <= Tick}
-	c.start(s)
-	if hasAll && !c.owesReply && s.Side() == BackendSide && c.peer(s).IsAwaited() { // Nothing is worth a tick's wait.
-		s.Worker().Loop.Post(func() {
-			if s.closing == c && !s.IsReported() {
-				c.check(s)
-			}
-		})
-	}
+	(&streamClosing{HasAll: hasAll, owesReply: OwesReply(s)}).start(s)
 }
+
+// OwesReply reports whether the peer of s has just been sent bytes, and has sent nothing since.
+func OwesReply(s *Stream) bool { return s.tail.isUnanswered && since(s.Worker(), s.sentAt) <= Tick }
 
 // CloseAfterBacklog is [Stream.CloseWrite] for a paused backend, which may be a feed that its client never catches up
 // with. The FIN waits until the pause is over. If that takes longer than backlogTime, the client is answered, and the backend

@@ -161,7 +161,7 @@ func (t *teardown) forwardClientClose(code wsproto.Code, reason []byte) bool {
 		if t.stream.fin.isSent {
 			return t.stream.holdClose()
 		}
-	case p.isConnected() && !owesAnswer(p.backend):
+	case p.isConnected() && !owesAnswer(p.backend, p.client):
 		if isBytes(p.client) { // The outer gateway of a tunnel may be waiting for a delivery receipt.
 			p.client.Confirm("")
 		}
@@ -181,12 +181,14 @@ func (t *teardown) needsBackendForClose() bool {
 	return t.p.isConnected() || t.p.early != nil || isDialingStream
 }
 
-// owesAnswer reports whether the answer to the client's close has to wait for the backend. A TCP backend answers with its
-// FIN, and may reply before that.
-func owesAnswer(backend session.Channel) bool {
+// owesAnswer reports whether the answer to the client's close has to wait for the backend. A TCP backend has no Close
+// frame, so it is waited for only while bytes are undelivered in either direction, or a reply is due.
+func owesAnswer(backend, client session.Channel) bool {
 	switch backend.Kind() {
 	case session.KindDatagrams:
 		return false
+	case session.KindBytes:
+		return streamOf(backend).IsUndelivered() || client.HasBacklog() || session.OwesReply(streamOf(backend))
 	case session.KindEmulated:
 		return !session.WasSentNothing(backend)
 	}

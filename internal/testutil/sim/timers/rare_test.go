@@ -96,6 +96,8 @@ func TestRareScenarios(t *testing.T) {
 			"begins=slow-handshake frames=slow-frame compression=gateway payload=mixed heartbeats=on",
 		"a drain resets the TCP backend of an event stream": "sessions 1 client=events backend=tcp event=drain down=steady " +
 			"client-pace=pauses backend-pace=stalls closer=backend",
+		"a resumable client closes right behind an acknowledgement of its backlog": "sessions 652313961 client=resumable backend=tcp " +
+			"up=ticker down=many client-pace=busy backend-pace=stalls closes=later other=mute begins=slow-handshake reason=short window=small",
 		"a redirect to its own name leads to no drained replica": "backends 294441507 client=get traffic=steady replicas=hash pool=one-name " +
 			"workers=pooled illness=redirects resend=redirects event=drain",
 	} {
