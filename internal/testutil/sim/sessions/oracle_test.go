@@ -92,7 +92,7 @@ func TestSilentLossHasTwoExcuses(t *testing.T) {
 		"sent to a closed socket":        {"backend=tcp", losesAfter(2*time.Second, 2*time.Second), ""},
 		"sent to a closed event stream":  {"client=events", losesAfter(2*time.Second, 4*time.Second), ""},
 		"sent before the socket closed":  {"backend=tcp", losesAfter(2*time.Second, 4*time.Second), found},
-		"sent behind an unread answer":   {"backend=tcp client-pace=stalls", losesAfter(2*time.Second, 4*time.Second), "silent-loss-behind-answer"},
+		"sent behind an unread answer":   {"backend=tcp client-pace=stalls", losesAfter(2*time.Second, 4*time.Second), ""},
 		"sent before a slow end closed":  {"backend=tcp client-pace=stalls", losesAfter(3500*time.Millisecond, 4*time.Second), found},
 		"sent after a half-close":        {"client=tcp", losesAfter(2*time.Second, 2*time.Second), found},
 		"sent after the gateway's close": {"event=kick", losesAfter(0, 2*time.Second), found},

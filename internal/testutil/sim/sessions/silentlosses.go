@@ -13,29 +13,21 @@ func (e *end) checkSilentLoss(o *scenario.Outcome) {
 	case e.hadClosedForGood():
 		o.Count("bytes lost with a success at both ends, by a receiver that had closed for good")
 	default:
-		o.Failf(e.lossSymptom(), "the %s lacks %d bytes, and neither end got an error; it %v; the other end %v",
+		o.Failf("silent-loss-"+e.script.name, "the %s lacks %d bytes, and neither end got an error; it %v; the other end %v",
 			e.script.name, e.missing(), e.account, e.other.account)
 	}
-}
-
-// lossSymptom gives one kind of silent loss a symptom of its own, so that the list of known faults can name it without
-// hiding any other: a gateway has answered the Close frame of a slow reader for an end that did not, and that end has
-// sent more while the answer lay unread.
-func (e *end) lossSymptom() string {
-	if e.hasCodes() && e.closesAlone() && e.isSlow() && e.hasAllSentBefore(e.closedAt) {
-		return "silent-loss-behind-answer"
-	}
-	return "silent-loss-" + e.script.name
 }
 
 func (e *end) hasSeenSuccess() bool { return e.verdict != untold && !e.hasSeenFailure() }
 
 // hadClosedForGood reports whether e had closed of its own accord, and took no more input when the missing bytes would have
-// arrived. A half-close is not enough, nor is a Close frame until its sender has read the answer.
+// arrived. A half-close is not enough, nor is a Close frame until it has been answered. A slow reader may not have got to
+// that answer yet, but can receive nothing behind it.
 func (e *end) hadClosedForGood() bool {
 	lacksOnlyLater := e.handled >= e.other.sentBefore(e.toldAt-transitTime) || e.other.isStalledAt(e.toldAt)
 	hasFinished := e.hasCodes() && e.closedAt != 0 && lacksOnlyLater
-	return e.hasStoppedReading() || hasFinished
+	hasUnreadAnswer := e.hasCodes() && e.closesAlone() && e.isSlow() && e.hasAllSentBefore(e.closedAt)
+	return e.hasStoppedReading() || hasFinished || hasUnreadAnswer
 }
 
 // hasStoppedReading reports whether e has closed a carrier that takes no message afterwards: the client of an event stream
