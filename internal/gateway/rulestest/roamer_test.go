@@ -108,6 +108,9 @@ func (r *roamer) send(text string) {
 func (r *roamer) readMessage() string {
 	r.site.t.Helper()
 	f, err := readFrame(r.conn.in)
+	for err == nil && f.Header.OpCode == ws.OpPing { // The gateway pings a client that has been silent for some seconds.
+		f, err = readFrame(r.conn.in)
+	}
 	if err != nil {
 		r.site.t.Fatal(err)
 	}
