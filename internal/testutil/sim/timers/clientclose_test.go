@@ -33,7 +33,10 @@ func (r *rig) closeAndRead(s *socket, bytesPerSecond int64) (received int64) {
 	r.must(wsutil.WriteClientMessage(s, ws.OpClose, ws.NewCloseFrameBody(ws.StatusNormalClosure, "")))
 	s.SetDeadline(time.Now().Add(10 * patience))
 	for {
-		f, err := ws.ReadFrame(s)
+		h, err := ws.ReadHeader(s)
+		r.must(err)
+		f := ws.Frame{Header: h, Payload: make([]byte, h.Length)}
+		_, err = io.ReadFull(s, f.Payload)
 		r.must(err)
 		if f.Header.OpCode == ws.OpClose {
 			if code, _ := ws.ParseCloseFrameData(f.Payload); code != ws.StatusNormalClosure {
