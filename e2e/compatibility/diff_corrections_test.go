@@ -15,6 +15,8 @@ var corrections = map[string][]correction{
 	optionDefaults: {
 		{"accept-options/kz:kaazing.conventions", "on", "KAAZING file: on | off", "they changed method and path behind a proxy that had checked them"},
 		{"connect-options/kz:connect.request", "client", "no-origin instead of `client`", "the text begins with the value for a gateway as backend"},
+		{"options of module jwt/audience", "", "tokens must have none", "it was mandatory, and is optional with a key file"},
+		{"options of module jwt/issuer", "", "any", "it was mandatory, and is optional with a key file"},
 		{"security/truststore", "the system's CAs", "the system's CAs, but none for client certificates", "any public certificate got in"},
 		{"connect-options/http.keepalive.connections", "200", "as many as recent requests needed", "the text now says what defaults 1.5 did"},
 		{"http.redirect properties/status-code", "302", "302; 308 with `kz:keep.path`", "the release shows the same exception in another place"},

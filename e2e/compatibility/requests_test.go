@@ -67,6 +67,9 @@ func TestReleasesRequests(t *testing.T) {
 	was, is := everydayAnswers(t, harness.Latest.Program(t)), everydayAnswers(t, harness.Kzfast(t))
 	for i, request := range everydayRequests {
 		for _, line := range was[i] {
+			if line == "101 Web Socket Protocol Handshake" && !strings.HasSuffix(request, "kaazing") { // Only KAAZING's clients need it.
+				line = "101 Switching Protocols"
+			}
 			if !slices.Contains(is[i], line) {
 				t.Errorf("%s: %s answered\n%s\nand this tree answers\n%s", request, harness.Latest.Commit, strings.Join(was[i], "\n"), strings.Join(is[i], "\n"))
 				break
