@@ -146,7 +146,7 @@ func (l *loader) acceptSettings(n *node) settings {
 }
 
 func (l *loader) connectSettings(n *node) settings {
-	return settingsOf(connectBlock, l.defaults.one("connect-options"), n.one("connect-options"))
+	return settingsOf(connectBlock, l.defaults.one("connect-options"), l.poolNodeOf(n).one("connect-options"), n.one("connect-options"))
 }
 
 func (l *loader) acceptOptions(n *node, s settings, o *AcceptOptions) {

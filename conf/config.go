@@ -13,6 +13,7 @@ var configBlock = blockOf("gateway-config",
 	holder("security", securityBlock, "Certificates and realms").breaking("", "E-6"),
 	holder("cluster", clusterBlock, "Cluster membership").breaking("", "E-5"),
 	holder("kz:gateway", gatewayBlock, "Settings of the whole process"),
+	holder(poolTag, poolBlock, "[Backends that several services share](#pools)").times(0, Many),
 )
 
 // A Config is one member's configuration. It is complete, checked and never
@@ -27,6 +28,7 @@ type Config struct {
 	Properties map[string]string // the properties block, expanded
 	Cluster    *Cluster          // nil: standalone
 	Services   []*Service        // in document order, tolerated ones included
+	Pools      []*Pool           // in document order, unused ones included
 	Meetings   []*Meeting        // in document order; a file may be outer at some and inner at others
 	Realms     []*Realm          // in document order
 	KeyStore   *Store            // nil: no certificates named

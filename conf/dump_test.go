@@ -39,7 +39,11 @@ func dumpValue(b *strings.Builder, v reflect.Value, path string) {
 			fmt.Fprintf(b, "%s = -> %s\n", path, r.Name)
 			return
 		}
-		if s, ok := v.Interface().(*Service); ok && (strings.HasPrefix(path, "Meetings") || strings.HasSuffix(path, ".Site")) {
+		if p, ok := v.Interface().(*Pool); ok && strings.HasSuffix(path, ".Pool") {
+			fmt.Fprintf(b, "%s = -> %s\n", path, p.Name)
+			return
+		}
+		if s, ok := v.Interface().(*Service); ok && (strings.HasPrefix(path, "Meetings") || strings.HasSuffix(path, ".Site") || strings.Contains(path, ".Users[")) {
 			fmt.Fprintf(b, "%s = -> %s\n", path, s.Name)
 			return
 		}

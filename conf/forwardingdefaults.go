@@ -95,7 +95,7 @@ func (l *loader) carriesBytes(pipe string) bool {
 				transports[layer] = u
 			}
 		}
-		for _, c := range slices.Concat(n.all("connect"), n.one("properties").all("connect")) {
+		for _, c := range slices.Concat(n.all("connect"), n.one("properties").all("connect"), l.poolNodeOf(n).all("connect")) {
 			if u, err := ParseURI(c.text); err == nil && u.Raw() {
 				if under, err := transports.Under(u); err == nil && under.URI.Scheme == "pipe" {
 					l.bytePipes[under.URI.Host] = true

@@ -159,7 +159,9 @@ func homesOf(tag string) string {
 		if b.row(tag) == nil {
 			continue
 		}
-		if kind, ok := strings.CutSuffix(b.name, " properties"); ok {
+		if b == poolPropertiesBlock {
+			homes = append(homes, "the <properties> of a <"+poolTag+">")
+		} else if kind, ok := strings.CutSuffix(b.name, " properties"); ok {
 			kinds = append(kinds, kind)
 		} else {
 			homes = append(homes, "<"+b.name+">")

@@ -8,7 +8,7 @@ import (
 // relocateOptions lets our options stand in the properties of a service or in its accept-options, and the kz:connect
 // options in its properties or its connect-options: the names do not tell which block they belong to.
 func (l *loader) relocateOptions() {
-	for _, n := range l.root.all("service") {
+	for _, n := range slices.Concat(l.root.all("service"), l.root.all(poolTag)) {
 		t := l.typeOf(n)
 		if t == nil || t.properties == nil {
 			continue
@@ -62,7 +62,7 @@ func (n *node) ensureBlock(tag string, like *node) *node {
 	if at < 0 {
 		at = len(n.children)
 	}
-	c := &node{space: n.space, name: tag, pos: like.pos, end: like.end, parent: n}
+	c := &node{space: like.space, name: tag, pos: like.pos, end: like.end, parent: n}
 	n.children = slices.Insert(n.children, at, c)
 	return c
 }

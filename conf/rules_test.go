@@ -112,6 +112,7 @@ func Rules() map[string]string {
 		"KZ-23": "options of reverse connectivity that do not fit",
 		"KZ-24": "meeting place that strangers can use or read",
 		"KZ-26": "version of the defaults that is unknown, or contradicts another",
+		"KZ-27": "pool that is unknown, unused or does not fit its services",
 		"KZ-25": "outer and inner gateways that do not fit",
 		"M-1":   "cluster name of 3.x",
 		"M-2":   "cluster names differ",

@@ -25,6 +25,8 @@ func Schema() map[string]string {
 	for _, e := range []*Entry{configBlock.row("service"), configBlock.row("service-defaults"), configBlock.row("security"), configBlock.row("cluster"), securityBlock.row("realm")} {
 		global += w.element(schemaElement{e}) // the root of an included file
 	}
+	pool := w.element(schemaElement{configBlock.row(poolTag)}) // the root of an included file too
+	w.kz.WriteString(pool)
 	kind := label("defaults", "", "The kind of file: 1.3 for a KAAZING file, and otherwise a kzfast file. Without it, the namespace decides", "1.3", "1.4", "1.5")
 	fmt.Fprintf(&w.kz, "<xs:attribute name=\"defaults\">%s%s</xs:attribute>\n", schemaElement{&kind}.annotation(), schemaElement{&kind}.simpleType())
 	w.kz.WriteString(`<xs:simpleType name="parameter"><xs:restriction base="xs:token"><xs:pattern value=".*$\{.*\}.*"/></xs:restriction></xs:simpleType>` + "\n")
@@ -32,7 +34,7 @@ func Schema() map[string]string {
 	return map[string]string{
 		SchemaFile:        schemaDocument("", schemaImport(NS201606.URI(), kaazingSchemaFile)+plain),
 		kaazingSchemaFile: schemaDocument(NS201606.URI(), plain),
-		kzSchemaFile:      schemaDocument(KZNamespace, w.kz.String()),
+		kzSchemaFile:      schemaDocument(KZNamespace, fmt.Sprintf("<xs:import schemaLocation=%q/>\n", SchemaFile)+schemaImport(NS201606.URI(), kaazingSchemaFile)+w.kz.String()),
 	}
 }
 
@@ -80,6 +82,10 @@ func (w *schemaWriter) complexType(x schemaElement) string {
 		} else {
 			children += "  " + w.element(c)
 		}
+	}
+	if x[0].KZ() && children != "" { // they have the namespace of the file, so each of its schemas declares them
+		fmt.Fprintf(&w.plain, "<xs:group name=%q><xs:choice>\n%s</xs:choice></xs:group>\n", name, children)
+		children = fmt.Sprintf("  <xs:group xmlns=\"\" ref=%q/>\n  <xs:group xmlns=%q ref=%[1]q/>\n", name, NS201606.URI())
 	}
 	if group != "" {
 		fmt.Fprintf(&w.kz, "<xs:group name=%q><xs:choice>\n%s</xs:choice></xs:group>\n", name, group)
@@ -137,6 +143,10 @@ func (e *Entry) possibleChildren() (rows []*Entry) {
 		return slices.Concat(acceptBlock.rows, movable(properties, hasOneSide))
 	case serviceBlock.row("connect-options"):
 		return slices.Concat(connectBlock.rows, movable(properties, isConnectOption))
+	case poolBlock.row("properties"):
+		return slices.Concat(poolPropertiesBlock.rows, movable(connectBlock.rows, isConnectOption))
+	case poolBlock.row("connect-options"):
+		return slices.Concat(connectBlock.rows, poolPropertiesBlock.rows)
 	case moduleBlock.row("options"):
 		for _, m := range moduleTypes {
 			if b := moduleOptionBlocks[m]; b != nil {

@@ -44,6 +44,12 @@ func (e *Entry) missedBy(s *Service) (_ scope, missed bool) {
 	return scope{}, false
 }
 
+// affects reports whether a service is in all scopes of a row.
+func (e *Entry) affects(s *Service) bool {
+	_, missed := e.missedBy(s)
+	return !missed
+}
+
 // scopeName completes "Applies to" for a row.
 func (e *Entry) scopeName() string {
 	name := e.scopes[0].name
@@ -97,11 +103,7 @@ func (l *loader) checkScopesOfDefaults() {
 	}
 	for _, b := range []*block{acceptBlock, connectBlock} {
 		for _, c := range settingsOf(b, l.defaults.one(b.name)).inOrder() {
-			affected := func(s *Service) bool {
-				_, missed := c.entry.missedBy(s)
-				return !missed
-			}
-			if !slices.ContainsFunc(running, affected) && !l.reported(c.pos) {
+			if !slices.ContainsFunc(running, c.entry.affects) && !l.reported(c.pos) {
 				l.warnf(c.pos, "KZ-16", "<%s> of <service-defaults> has no effect on any service%s", c.tag(), c.entry.outOfScope())
 			}
 		}

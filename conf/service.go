@@ -19,6 +19,7 @@ type Service struct {
 	Accepts  []*Accept // in document order, without repetitions
 	Connects []URI
 	Balances []URI
+	Pool     *Pool // whose addresses the Connects have; nil if they are the service's own
 
 	// Of the proxy that takes the WebSockets of an http.proxy.
 	Site          *Service // that http.proxy, whose pool of backends it shares; nil for a written service
@@ -69,7 +70,7 @@ var serviceBlock = blockOf("service",
 	row("name", Text, "", "Unique name").times(1, 1),
 	row("description", Text, "", "Free text"),
 	row("accept", URIValue, "", "Public URI that clients connect to. The host may be a [wildcard](hosts.md) such as `*.example.com`; `0.0.0.0` or `[::]` matches any host name").times(0, Many).perHost().needs(NewProcessForTunnels|NewProcessForUDP),
-	row("connect", URIValue, "", "Backend URI, which may name a [Unix socket](unix-sockets.md). With several, `kz:connect.policy` chooses; a `broadcast` reads one working backend, or all UDP backends. `wse://` emulates the WebSocket over HTTP requests. On a reload, `proxy` clients keep their connection even to a removed backend, except over `wse`").times(0, Many).perHost().needs(NewProcessForTunnels),
+	row("connect", URIValue, "", "Backend URI, which may name a [Unix socket](unix-sockets.md) or a [pool](#pools). With several, `kz:connect.policy` chooses; a `broadcast` reads one working backend, or all UDP backends. `wse://` emulates the WebSocket over HTTP requests. On a reload, `proxy` clients keep their connection even to a removed backend, except over `wse`").times(0, Many).perHost().needs(NewProcessForTunnels),
 	row("balance", URIValue, "", "URI of the balancer that sends clients to this service").times(0, Many),
 	row("notify", URIValue, "", "Push notifications of a retired product").times(0, Many).as(Ignored, "push notifications (APNs) are not supported; remove it"),
 	row("type", Name, "", "Service type").times(1, 1).breaking("X-5", "E-3"),
@@ -95,11 +96,15 @@ var defaultsBlock = blockOf("service-defaults",
 func (l *loader) resolveServices() {
 	l.defaults = l.root.one("service-defaults")
 	l.cfg.Responses = l.resolveResponses(l.defaults)
+	l.resolvePools()
 	for _, n := range l.root.all("service") {
 		if s := l.resolveService(n); s != nil {
 			l.cfg.Services = append(l.cfg.Services, s)
 			if ws := l.webSocketsOf(n, s); ws != nil {
 				l.cfg.Services = append(l.cfg.Services, ws)
+				if ws.Pool != nil {
+					ws.Pool.Users = append(ws.Pool.Users, ws)
+				}
 			}
 			l.checkOffloadedTLS(n, s)
 			l.checkProtections(n, s)
@@ -112,6 +117,7 @@ func (l *loader) resolveServices() {
 	if l.defaults != nil {
 		l.checkProtections(l.defaults, l.cfg.Services...)
 	}
+	l.checkPools()
 	l.checkUnread(l.root)
 }
 
@@ -157,7 +163,9 @@ func (l *loader) resolveService(n *node) *Service {
 	l.resolveAccepts(n, s, t)
 	l.resolveClientCAs(n, s)
 	l.checkMessageSize(n, s)
-	if t.may("connect") {
+	if c := poolConnect(n); c != nil && t.may("connect") {
+		l.joinPool(n, c, s, t)
+	} else if t.may("connect") {
 		s.Connects = l.serviceURIs(n, "connect", t, func(u URI, c *node) { l.carried(n, c, s.ConnectOptions.Transports, u) })
 	}
 	if t.name == "balancer" && len(n.all("balance")) > 0 {
@@ -251,6 +259,10 @@ func (l *loader) checkedURI(n, c *node, t *serviceType) (URI, bool) {
 	}
 	if hasSeveralURIs(c.text) && (c.name != "connect" || !strings.Contains(c.text, "?")) {
 		l.errorf(c.pos, "U-1", "%s: <%s> has several URIs: %s; write an element for each", l.service(n), c.name, shown(c.text))
+		return URI{}, false
+	}
+	if _, _, isPool := cutPool(c.text); isPool {
+		l.errorf(c.pos, "KZ-27", "%s: %s %s cannot name a pool here; write it as the only <connect> of a service, outside its <properties>", l.service(n), c.name, shown(c.text))
 		return URI{}, false
 	}
 	var u URI

@@ -43,13 +43,13 @@ func TestServiceTableHasEveryRow(t *testing.T) {
 }
 
 // examples returns the configurations that the reference shows.
-func examples(t *testing.T) (ownSettings, severalFiles string) {
+func examples(t *testing.T) (ownSettings, severalFiles, pool string) {
 	t.Helper()
 	found := regexp.MustCompile("(?s)```xml\n(.*?)```").FindAllStringSubmatch(referenceIntro, -1)
-	if len(found) != 2 {
-		t.Fatalf("the reference has %d examples, want 2", len(found))
+	if len(found) != 3 {
+		t.Fatalf("the reference has %d examples, want 3", len(found))
 	}
-	return found[0][1], found[1][1]
+	return found[0][1], found[1][1], found[2][1]
 }
 
 // What is not served has a sentence for who named it.
@@ -63,7 +63,7 @@ func TestUnservedRowsSayWhy(t *testing.T) {
 
 // The examples in the table are configurations that work.
 func TestOwnSettings(t *testing.T) {
-	ownSettings, _ := examples(t)
+	ownSettings, _, _ := examples(t)
 	cfg := loadShown(t, map[string]string{"member.xml": ownSettings})
 	if cfg.Gateway.DrainTimeout != 10*time.Second || cfg.Services[0].AcceptOptions.Compression != mode.GatewayCompression {
 		t.Errorf("loaded as %+v", cfg)
@@ -71,7 +71,7 @@ func TestOwnSettings(t *testing.T) {
 }
 
 func TestSeveralFiles(t *testing.T) {
-	ownSettings, severalFiles := examples(t)
+	ownSettings, severalFiles, _ := examples(t)
 	cfg := loadShown(t, map[string]string{
 		"member.xml":        severalFiles,
 		"common.xml":        ownSettings,

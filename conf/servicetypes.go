@@ -85,6 +85,9 @@ func tolerated(name, note, instead string) *serviceType {
 
 // typeOf is the type of a service; nil when it is not known.
 func (l *loader) typeOf(n *node) *serviceType {
+	if n.hasTag(poolTag) {
+		return poolElement
+	}
 	name, _ := n.value("type")
 	return l.types[strings.ToLower(name)]
 }
@@ -172,6 +175,9 @@ func (l *loader) resolveProperties(n *node, s *Service, t *serviceType) {
 	l.applyDefaults(n, s, l.acceptSettings(n), &s.AcceptOptions)
 	l.applyConnectDefaults(n, s)
 	l.applyDefaults(n, s, p, properties)
+	if s.Pool != nil {
+		*s.Upstream() = *s.Pool.Service.Upstream()
+	}
 	if t.check != nil {
 		t.check(l, n, s, p)
 	}

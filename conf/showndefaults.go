@@ -42,6 +42,9 @@ func (c *Config) DefaultSettings() []Setting {
 			d.addService(s, serviceTypes[i])
 		}
 	}
+	for _, p := range c.Pools {
+		d.add(p.Service.SettingsPath()+"/properties", poolPropertiesBlock, cmp.Or(p.Prober(), p.Service), reflect.ValueOf(*p.Service.Upstream()))
+	}
 	for _, b := range c.otherBlocks {
 		d.add(b.path, b.block, nil, reflect.Value{})
 	}
@@ -73,7 +76,7 @@ func (d *defaultsList) addService(s *Service, t *serviceType) {
 func (d *defaultsList) add(path string, b *block, s *Service, model reflect.Value) {
 	isSet := make(map[string]bool)
 	for _, e := range b.rows {
-		if d.written[path+"/"+e.Name] || s != nil && d.written["service-defaults/"+b.name+"/"+e.Name] {
+		if d.written[path+"/"+e.Name] || s != nil && d.written["service-defaults/"+b.name+"/"+e.Name] || d.isOfPool(s, b, e) {
 			isSet[e.canonical()] = true
 		}
 	}
@@ -88,6 +91,17 @@ func (d *defaultsList) add(path string, b *block, s *Service, model reflect.Valu
 		}
 		d.list = append(d.list, Setting{Path: path + "/" + e.Name, Value: cmp.Or(plainText(value), none)})
 	}
+}
+
+// isOfPool reports whether the option e of a block of s is listed with the pool of s.
+func (d *defaultsList) isOfPool(s *Service, b *block, e *Entry) bool {
+	switch {
+	case s == nil || !s.UsesPool() || b == poolPropertiesBlock:
+		return false
+	case b == connectBlock:
+		return d.written[s.Pool.Service.SettingsPath()+"/"+b.name+"/"+e.Name]
+	}
+	return poolPropertiesBlock.row(e.Name) != nil
 }
 
 // defaultIn returns the text for the final value of a row's field, which the kind of file, another option or a variable may

@@ -125,6 +125,9 @@ func (s *Service) SocketOf(connect URI) string { return s.Carrier(connect).URI.S
 
 // parseConnect parses the text of a <connect> in a service of the type t.
 func (l *loader) parseConnect(text string, t *serviceType) (URI, error) {
+	if name, _, ok := cutPool(text); ok && l.pools[name] != nil && len(l.pools[name].Service.Connects) > 0 {
+		return connectAt(l.pools[name].Service.Connects[0], text, t) // the addresses of a pool are of one kind
+	}
 	if t.name == "http.proxy" {
 		text = SocketURI("http", text)
 	}
@@ -136,7 +139,7 @@ func checkUnixSockets(rep *report, s *Service) {
 	seen := make(map[string]bool)
 	for _, u := range s.Connects {
 		socket := s.SocketOf(u)
-		if socket == "" || seen[socket] || s.Site != nil {
+		if socket == "" || seen[socket] || s.Site != nil || s.UsesPool() && s != s.Pool.Prober() {
 			continue
 		}
 		seen[socket] = true

@@ -140,6 +140,10 @@ func weightsFault(items []string, e *Entry) string {
 
 // checkUpstream completes u with what depends on several options, and finds options that do not fit the back ends.
 func (l *loader) checkUpstream(n *node, s *Service, p settings, u *Upstream) {
+	if s.UsesPool() {
+		l.checkPoolUser(n, s)
+		return
+	}
 	switch by, ok := parseHashKey(p.text("kz:connect.hash")); {
 	case u.Policy == upstream.Hash && ok:
 		u.Hash = by
@@ -219,6 +223,7 @@ func parseHashKey(text string) (by upstream.Sticky, ok bool) {
 // checkHashKey finds a key that the clients of the service do not have.
 func (l *loader) checkHashKey(n *node, s *Service, p settings, by upstream.Sticky) {
 	switch at := p.pos("kz:connect.hash"); {
+	case s.IsPool(): // its users have the clients
 	case by.User && !s.Authenticates():
 		l.warnf(at, "KZ-16", "%s: <kz:connect.hash> user falls back to the address, because nobody logs in to the service; add a <realm-name>", l.service(n))
 	case by.Cookie+by.Header+by.SessionHeader+by.Query != "" && len(s.Accepts) > 0 && !httpAccepts.includes(s):

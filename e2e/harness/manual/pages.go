@@ -169,7 +169,7 @@ func whole(part string) string {
 		return part
 	case has("realm", "keystore", "truststore", "kz:certificate", "kz:acme"):
 		part = "<security>" + part + "</security>"
-	case !has("service", "service-defaults", "cluster", "security", "kz:gateway"):
+	case !has("service", "service-defaults", "cluster", "security", "kz:gateway", "kz:pool"):
 		for _, e := range []string{"<type>echo</type>", "<accept>ws://localhost:59999/part</accept>", "<name>part</name>"} {
 			if name, _, _ := strings.Cut(e[1:], ">"); !has(name) {
 				part = e + part
