@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"golang.org/x/net/http/httpguts"
+	"golang.org/x/net/publicsuffix"
 
 	"github.com/kzfast/kzfast/internal/session/mode"
 	"github.com/kzfast/kzfast/internal/upstream"
@@ -161,6 +162,12 @@ func (l *loader) checkCookieDomain(n *node, s *Service, p settings, c *StickyCoo
 			"write one such as example.com", l.service(n), shown(c.Domain))
 		return
 	}
+	isOwnHost := slices.ContainsFunc(s.Accepts, func(a *Accept) bool { return a.URI.Host == domain }) // RFC 6265 §5.3, step 5
+	if suffix, _ := publicsuffix.PublicSuffix(domain); suffix == domain && !isOwnHost {
+		l.errorf(at, "KZ-16", "%s: browsers refuse a cookie for the domain %s, which is a public suffix; "+
+			"write your own domain, such as example.%s", l.service(n), domain, domain)
+		return
+	}
 	c.Domain = domain
 	for _, a := range s.Accepts {
 		ip, _ := a.URI.Addr()
@@ -183,7 +190,8 @@ func pathsOverlap(a, b string) bool {
 	return strings.HasPrefix(a, b) || strings.HasPrefix(b, a)
 }
 
-// checkCookieSecurity applies the rules by which browsers accept some cookies only with the attribute Secure.
+// checkCookieSecurity applies the rules by which browsers accept some cookies only with the attribute Secure or
+// HttpOnly.
 func (l *loader) checkCookieSecurity(n *node, p settings, c *StickyCookie) {
 	var cause string
 	name := strings.ToLower(c.Name)
@@ -192,8 +200,13 @@ func (l *loader) checkCookieSecurity(n *node, p settings, c *StickyCookie) {
 		l.errorf(p.pos("kz:connect.cookie"), "KZ-16", "%s: browsers refuse the cookie %s with a domain, or with "+
 			"a path other than /; remove those, or the prefix __Host-", l.service(n), c.Name)
 	}
+	isHTTPOnly := strings.HasPrefix(name, "__http-") || strings.HasPrefix(name, "__host-http-")
+	if isHTTPOnly && c.NoHTTPOnly {
+		l.errorf(p.pos("kz:connect.cookie.httponly"), "KZ-16", "%s: browsers refuse a cookie with the name %s unless it is "+
+			"HttpOnly; remove <kz:connect.cookie.httponly>", l.service(n), c.Name)
+	}
 	switch {
-	case isHostOnly, strings.HasPrefix(name, "__secure-"):
+	case isHostOnly, isHTTPOnly, strings.HasPrefix(name, "__secure-"):
 		cause = "the name " + c.Name
 	case c.SameSite == http.SameSiteNoneMode:
 		cause = "<kz:connect.cookie.samesite> none"
