@@ -11,6 +11,7 @@ import (
 func FuzzWithoutCookies(f *testing.F) {
 	f.Add([]byte("kz-a=1; b=2;kz-c = 3"))
 	f.Add([]byte(";; kz-a; =kz-; b=\"kz-a=1\""))
+	f.Add([]byte("kz-a=1, b=2,kz-c=3; d=4, kz-e=5"))
 	mine := func(name []byte) bool { return bytes.HasPrefix(name, []byte("kz-")) }
 	names := func(list []byte) (all []string) {
 		for _, c := range (&http.Request{Header: http.Header{"Cookie": {string(list)}}}).Cookies() {
@@ -19,6 +20,15 @@ func FuzzWithoutCookies(f *testing.F) {
 		return all
 	}
 	f.Fuzz(func(t *testing.T, list []byte) {
+		if bytes.ContainsRune(list, ',') { // net/http takes a comma for a part of the value
+			rest := WithoutCookies(list, mine)
+			for pair := range JoinedCookies(rest) {
+				if _, value, _ := bytes.Cut(pair, []byte("=")); mine(pair) && len(value) > 0 {
+					t.Errorf("%q: %q has a hidden value", list, rest)
+				}
+			}
+			return
+		}
 		want := slices.DeleteFunc(names(list), func(pair string) bool { return mine([]byte(pair)) })
 		if got := names(WithoutCookies(list, mine)); !slices.Equal(got, want) {
 			t.Errorf("%q: %q, want %q", list, got, want)

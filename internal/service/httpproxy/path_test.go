@@ -50,6 +50,7 @@ func TestHiddenCookies(t *testing.T) {
 	hidden := func(name []byte) bool { return strings.HasPrefix(string(name), "pass-") }
 	for in, want := range map[string]string{
 		"a=1; b=2": "a=1; b=2", "a=1; pass-1=x; b=2": "a=1; b=2", "pass-1=x": "", "pass-1=x;pass-2=y; c=pass-3": "c=pass-3", "": "",
+		"pass-1=x, b=2": "pass-1=, b=2", "a=1, pass-1=x": "a=1", "a=1,pass-1=x,b=2; c=3,4": "a=1,b=2; c=3,4", "pass-1=x, pass-2=y; a=1": "a=1",
 	} {
 		if got := string(http1.WithoutCookies([]byte(in), hidden)); got != want {
 			t.Errorf("%q becomes %q, want %q", in, got, want)
