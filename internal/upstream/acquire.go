@@ -107,7 +107,7 @@ func (l *Lease) takeSlot() error {
 		awaitedLookup := p.awaitsLookup.Load()
 		c, shouldWait := p.pickOrRelay(l, policy)
 		switch {
-		case shouldWait, c.endpoint == nil && (a.putOnHold() || a.waitsForLookup()):
+		case shouldWait, p.holdsForOwnEndpoint(l, c.endpoint), c.endpoint == nil && (a.putOnHold() || a.waitsForLookup()):
 			return ErrBusy
 		case c.endpoint == nil && awaitedLookup && !p.awaitsLookup.Load(): // a DNS lookup has finished during the pick
 			continue

@@ -32,7 +32,7 @@ type admissionState struct {
 	reservedAt   time.Time
 	chosen       *Endpoint     // the endpoint that counts this throttled client among its waiters, or nil
 	awaitedPacer *pacing.Pacer // the connect limiter that the client waits for, if it can use only one endpoint
-	throttledAt  *Endpoint     // the endpoint at whose handshake limit a sticky client waits, or nil
+	throttledAt  *Endpoint     // the endpoint that a sticky client waits for, at its handshake limit or on hold, or nil
 
 	requestState
 }
@@ -46,6 +46,8 @@ type requestState struct {
 
 	isOnHold  bool      // the client waits for an endpoint to accept connections; see hold.go
 	holdUntil time.Time // when that wait times out, on the clock of package runclock; zero if the client was never on hold
+
+	drop drop // the latest connection that an endpoint has closed without a response
 
 	// These fields are used by the limit on unanswered handshakes; see handshakes.go.
 	client       netip.Addr

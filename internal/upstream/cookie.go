@@ -10,6 +10,7 @@ import (
 	"encoding/binary"
 	"encoding/hex"
 	"iter"
+	"math/rand/v2"
 	"net/http"
 	"net/netip"
 	"slices"
@@ -48,10 +49,11 @@ const (
 //
 // The value is [session.StickyCookiePrefix] followed by one AES block in hexadecimal:
 //
-//	endpoint ID (8 bytes) | Unix time of issue (4 bytes) | zeros (4 bytes)
+//	endpoint ID (8 bytes) | set by a backup (1 bit) | Unix time of issue (31 bits) | zeros (4 bytes)
 //
 // The zeros reveal a wrong key or a forgery. The cipher's key depends only on the cookie's name and the secret, so all
-// services, members and releases that share both can read the cookie.
+// services, members and releases that share both can read the cookie. The block has no room to tell apart the users of
+// one second, so the case of the digits is random; see [userCount].
 type Cookie struct {
 	o       CookieOptions
 	ciphers []cipher.Block
@@ -60,9 +62,17 @@ type Cookie struct {
 // A cookieValue is the decrypted content of a sticky cookie.
 type cookieValue struct {
 	endpoint  uint64
-	issued    uint32 // Unix seconds
+	issued    uint32 // Unix seconds, modulo backupBit
+	onBackup  bool   // see Request.OnBackup
 	hasOldKey bool
+	user      uint64 // a hash of the cookie's text
 }
+
+// backupBit is the bit beside the time of issue that marks a cookie which a backup has set.
+const backupBit = 1 << 31
+
+// ageAt returns the seconds from the issue of v to a Unix time, as a signed difference of 31 bits.
+func (v cookieValue) ageAt(unix uint32) int32 { return int32((unix-v.issued)<<1) >> 1 }
 
 // maxCookieValues limits how many cookies of the same name are decrypted for one request.
 const maxCookieValues = 8
@@ -88,20 +98,11 @@ func NewCookie(o CookieOptions) *Cookie {
 // HasName reports whether name is the name of the sticky cookie. It is false if c is nil.
 func (c *Cookie) HasName(name []byte) bool { return c != nil && string(name) == c.o.Name }
 
-// IsSetBy reports whether the response header f sets a cookie with the name of c, which would overwrite it.
-func (c *Cookie) IsSetBy(f http1.Field) bool {
-	if c == nil || !http1.EqualFold(f.Name, "Set-Cookie") {
-		return false
-	}
-	name, _, _ := splitSetCookie(f.Value)
-	return c.HasName(name)
-}
-
 // header returns the value of a Set-Cookie header that sets the cookie to v.
 func (c *Cookie) header(v cookieValue, overTLS bool) []byte {
 	o := &c.o
 	cookie := http.Cookie{
-		Name: o.Name, Value: c.seal(v), Path: cmp.Or(o.Path, "/"), Domain: o.Domain, MaxAge: int(o.TTL / time.Second),
+		Name: o.Name, Value: randomCase(c.seal(v)), Path: cmp.Or(o.Path, "/"), Domain: o.Domain, MaxAge: int(o.TTL / time.Second),
 		HttpOnly: o.HTTPOnly, SameSite: o.SameSite, Partitioned: o.Partitioned,
 		Secure: o.Secure == AlwaysSecure || o.Secure == SecureOverTLS && overTLS,
 	}
@@ -114,9 +115,24 @@ func (c *Cookie) header(v cookieValue, overTLS bool) []byte {
 func (c *Cookie) seal(v cookieValue) string {
 	block := make([]byte, aes.BlockSize)
 	binary.BigEndian.PutUint64(block, v.endpoint)
-	binary.BigEndian.PutUint32(block[8:], v.issued)
+	stamp := v.issued % backupBit
+	if v.onBackup {
+		stamp |= backupBit
+	}
+	binary.BigEndian.PutUint32(block[8:], stamp)
 	c.ciphers[0].Encrypt(block, block)
 	return session.StickyCookiePrefix + hex.EncodeToString(block)
+}
+
+// randomCase returns a sealed value with each of its hexadecimal letters in a random case.
+func randomCase(value string) string {
+	text, bits := []byte(value), rand.Uint64()
+	for i := len(session.StickyCookiePrefix); i < len(text); i++ {
+		if text[i] >= 'a' && bits>>i&1 == 1 {
+			text[i] -= 'a' - 'A'
+		}
+	}
+	return string(text)
 }
 
 // open decrypts a cookie value. It reports false unless text was encrypted with one of the keys.
@@ -131,7 +147,11 @@ func (c *Cookie) open(text []byte) (v cookieValue, ok bool) {
 		}
 		key.Decrypt(block, block)
 		if binary.BigEndian.Uint32(block[12:]) == 0 {
-			return cookieValue{binary.BigEndian.Uint64(block), binary.BigEndian.Uint32(block[8:]), i > 0}, true
+			stamp := binary.BigEndian.Uint32(block[8:])
+			return cookieValue{
+				endpoint: binary.BigEndian.Uint64(block), issued: stamp % backupBit, onBackup: stamp >= backupBit,
+				hasOldKey: i > 0, user: hashKey(text),
+			}, true
 		}
 	}
 	return v, false
@@ -146,7 +166,7 @@ func (c *Cookie) values(fields []http1.Field) iter.Seq[cookieValue] {
 			if !http1.EqualFold(f.Name, "Cookie") {
 				continue
 			}
-			for pair := range http1.Items(f.Value, ';') {
+			for pair := range http1.JoinedCookies(f.Value) {
 				name, text, _ := bytes.Cut(pair, []byte("="))
 				if !c.HasName(http1.TrimBlanks(name)) {
 					continue
@@ -176,7 +196,7 @@ func (c *Cookie) mayNeedRefresh() bool { return c.o.TTL > 0 || len(c.ciphers) > 
 // needsRefresh reports whether the cookie v should be issued again, because it uses an old key or half its TTL has
 // passed.
 func (c *Cookie) needsRefresh(v cookieValue) bool {
-	return v.hasOldKey || c.o.TTL > 0 && time.Since(time.Unix(int64(v.issued), 0)) > c.o.TTL/2
+	return v.hasOldKey || c.o.TTL > 0 && float64(v.ageAt(uint32(time.Now().Unix()))) >= c.o.TTL.Seconds()/2
 }
 
 // splitSetCookie splits the value of a Set-Cookie header. attributes is empty, or starts with a semicolon.
@@ -195,8 +215,15 @@ func (p *Pool) RequestOf(addr netip.Addr, c *session.Request) (r Request) {
 	if p.o.Policy == Hash {
 		r = p.o.Sticky.RequestOf(addr, c)
 	}
+	user := r.Key
 	if p.o.Cookie != nil {
-		r.Pin = p.cookieOf(c).endpoint
+		v := p.cookieOf(c)
+		r.Pin, r.OnBackup, user = v.endpoint, v.onBackup, v.user
+	}
+	if r.Pin != 0 && !r.NewSession {
+		if e := p.current().withID(r.Pin); e != nil {
+			e.users.add(user)
+		}
 	}
 	return r
 }
@@ -204,16 +231,48 @@ func (p *Pool) RequestOf(addr netip.Addr, c *session.Request) (r Request) {
 // cookieOf returns the client's sticky cookie, or the zero value. If there are several, it returns the newest one that
 // names an endpoint of the pool. The others are left over from another Path or Domain, or belong to another service.
 func (p *Pool) cookieOf(c *session.Request) (best cookieValue) {
+	isOurs := func(v cookieValue) bool { return p.current().withID(v.endpoint) != nil }
 	for v := range p.o.Cookie.values(c.Fields) {
-		if best.endpoint == 0 || p.hasEndpoint(v.endpoint) && (v.issued > best.issued || !p.hasEndpoint(best.endpoint)) {
+		if best.endpoint == 0 || isOurs(v) && (best.ageAt(v.issued) > 0 || !isOurs(best)) {
 			best = v
 		}
 	}
 	return best
 }
 
-func (p *Pool) hasEndpoint(id uint64) bool {
-	return slices.ContainsFunc(p.current().candidates, func(e *Endpoint) bool { return e.id == id })
+// withID returns the candidate that a pin names, or nil.
+func (r *resolution) withID(id uint64) *Endpoint {
+	if r.index != nil {
+		if found := r.index.byID[id]; len(found) > 0 {
+			return r.candidates[found[0]]
+		}
+	} else if i := slices.IndexFunc(r.candidates, func(e *Endpoint) bool { return e.id == id }); i >= 0 {
+		return r.candidates[i]
+	}
+	return nil
+}
+
+// DropsHeader reports whether a backend's response header f must not reach the client, because it would overwrite the
+// gateway's own sticky cookie.
+func (p *Pool) DropsHeader(f http1.Field) bool {
+	if p.o.Cookie == nil || !http1.EqualFold(f.Name, "Set-Cookie") {
+		return false
+	}
+	name, _, _ := splitSetCookie(f.Value)
+	if !p.o.Cookie.HasName(name) {
+		return false
+	}
+	p.warnOfNameClash(name, "give kz:connect.cookie another name in one of the two")
+	return true
+}
+
+// warnOfNameClash logs, once for each configuration, that a backend sets a cookie in which this pool keeps its pins. A
+// browser stores only one of the two, so a second tier of proxies loses its sticky sessions.
+func (p *Pool) warnOfNameClash(name []byte, remedy string) {
+	if !p.hasNameClash.Swap(true) {
+		p.log.Warn("backend set the gateway's sticky cookie", "cookie", string(name),
+			"reason", "the backend, such as a second proxy, uses the same cookie name, and does not get its value back", "remedy", remedy)
+	}
 }
 
 // A CookieRequest holds the properties of a request from which [Lease.IssueCookie] decides whether to set the sticky
@@ -241,12 +300,25 @@ func (p *Pool) CookieRequestOf(c *session.Request) CookieRequest {
 // returns nil if the pool has no sticky cookie, or if the response need not set it.
 func (l *Lease) IssueCookie(r CookieRequest) []byte {
 	c := l.pool.o.Cookie
-	if c == nil || r.IsOutsidePath || l.pin == l.endpoint.id && !r.IsDue {
+	if c == nil || r.IsOutsidePath {
 		return nil
 	}
-	l.pin = l.endpoint.id
-	return c.header(cookieValue{endpoint: l.pin, issued: uint32(time.Now().Unix())}, r.OverTLS)
+	onBackup := l.endpoint.standsInFor(l)
+	if l.pin == l.endpoint.id && l.onBackup == onBackup && !r.IsDue {
+		return nil
+	}
+	l.pin, l.onBackup = l.endpoint.id, onBackup
+	return c.header(cookieValue{endpoint: l.pin, issued: uint32(time.Now().Unix()), onBackup: onBackup}, r.OverTLS)
 }
+
+// standsInFor reports whether e serves the client of l only as a backup. It does not if the client was pinned to e
+// while e still had a weight, as in a blue-green deploy.
+func (e *Endpoint) standsInFor(l *Lease) bool {
+	return e.Backend.isBackup() && (l.pin != e.id || l.onBackup || l.newSession)
+}
+
+// isBackup reports whether b has the weight 0. A backend that a reload has removed has no weight at all.
+func (b *Backend) isBackup() bool { return b.weight == 0 && b.Index >= 0 }
 
 // hasCookie reports whether the gateway's own cookie pins the client.
 func (l *Lease) hasCookie() bool { return l.pin != 0 && l.pool.o.Cookie != nil }
@@ -260,7 +332,7 @@ func (p *Pool) searchPinned(r *resolution, l *Lease) (c picker, stays bool) {
 
 // isPinned reports whether the candidate is the endpoint of the client's sticky session.
 func (c *candidate) isPinned() bool {
-	return c.endpoint != nil && (c.tier == pinned || c.tier == pinnedDown)
+	return c.endpoint != nil && (c.tier == pinned || c.tier == pinnedBackup || c.tier == pinnedDown)
 }
 
 // hasStickyClients reports whether some clients of the pool must reach one particular endpoint.

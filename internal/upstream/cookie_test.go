@@ -195,6 +195,8 @@ func TestWhichCookieCounts(t *testing.T) {
 		"newer last":       {named(a, 1) + "; " + named(b, 2), b},
 		"foreign first":    {named(7, 2) + "; " + named(b, 1), b},
 		"foreign last":     {named(b, 1) + "; " + named(7, 2), b},
+		"before a comma":   {named(b, 1) + ", a=1", b},
+		"after a comma":    {"a=1," + named(b, 1), b},
 		"too many":         {strings.Repeat("route=x; ", maxCookieValues) + named(b, 1), 0},
 	} {
 		if got := r.RequestOf(netip.Addr{}, withCookies(c.list)).Pin; got != c.want {
@@ -263,7 +265,8 @@ func FuzzCookie(f *testing.F) {
 				t.Errorf("%q gives %+v, which is written as %s", list, v, text)
 			}
 		}
-		want := cookieValue{endpoint: endpoint, issued: issued}
+		want := cookieValue{endpoint: endpoint, issued: issued % backupBit, onBackup: issued >= backupBit}
+		want.user = hashKey([]byte(routeCookie.seal(want)))
 		got := slices.Collect(routeCookie.values(withCookies("route=" + routeCookie.seal(want) + ";" + list).Fields))
 		if len(got) == 0 || len(got) > maxCookieValues || got[0] != want {
 			t.Errorf("read %+v, want %+v first", got, want)

@@ -67,6 +67,7 @@ func (q *waitQueue) serveAndUnlock(s dispatchScope) {
 		q.mu.Unlock()
 		return
 	}
+	q.endHoldsForOwnEndpoints()
 	var served []*waiter
 	var cursors [numLanes]cursor
 	for i := range cursors {
@@ -87,6 +88,9 @@ func (q *waitQueue) serveAndUnlock(s dispatchScope) {
 	}
 	for i := range q.lanes {
 		for w := q.lanes[i].first(); w != nil && runclock.Until(w.deadline()) <= 0; w = q.lanes[i].first() {
+			if r := w.lease.retry; r.isOnHold && r.throttledAt != nil { // its hold has ended during this call
+				break
+			}
 			if q.extendWait(w) {
 				continue
 			}
@@ -107,7 +111,7 @@ func (q *waitQueue) serveAndUnlock(s dispatchScope) {
 // serveNext advances c to the next waiter that gets an endpoint or a final error, removes it from the queue and returns
 // it. It returns nil if there is none. The caller must hold q.mu.
 func (q *waitQueue) serveNext(c *cursor, room *pacing.Pacer) *waiter {
-	var full []*Endpoint // endpoints found at their handshake limit, whose other sticky clients are skipped
+	var full []*Endpoint // endpoints found down or at their handshake limit, whose other sticky clients are skipped
 	for w := c.next(); w != nil && q.connecting < initialWindow+q.growth; w = c.next() {
 		awaits := w.lease.retry.awaitedPacer
 		awaitsOtherWindow := room != nil && awaits != nil && awaits != room
@@ -151,8 +155,8 @@ func (q *waitQueue) mayServeOthers(blocked *waiter) bool {
 	switch {
 	case !p.IsActive(), isRelaying && p.hasStickyClients(), isRelaying && p.hasView(): // later waiters may need other endpoints
 		return true
-	case blocked.lease.retry.isOnHold:
-		return false
+	case blocked.lease.retry.isOnHold: // every endpoint refuses connections, unless the client waits for its own
+		return blocked.lease.retry.throttledAt != nil
 	}
 	if !p.hasStickyClients() && len(blocked.lease.retry.skipped.list) == 0 && blocked.lease.retry.bound == nil && blocked.lease.retry.awaitedPacer == nil {
 		return false

@@ -2,7 +2,9 @@ package upstream
 
 import (
 	"maps"
+	"math"
 	"net/netip"
+	"sync/atomic"
 	"time"
 )
 
@@ -95,6 +97,46 @@ func (e *Endpoint) KeepsSessions() (until time.Time, ok bool) {
 
 // PinnedRequests returns how many requests of sticky sessions were routed to e while it was drained.
 func (e *Endpoint) PinnedRequests() uint64 { return e.pinnedRequests.Load() }
+
+// UserWindow is how long a sticky user counts as active after its latest request.
+const UserWindow = 10 * time.Minute
+
+// userSlots is the size of a [userCount]. The estimate is within a few percent up to 15,000 users, and cannot exceed
+// about 34,000.
+const userSlots = 4096
+
+// A userCount estimates how many users have presented a pin for one endpoint within [UserWindow]. The gateway stores no
+// sessions, so it uses linear counting: each user marks one slot of a table with the time, and the share of the slots
+// that have no recent mark gives the number of users.
+type userCount struct {
+	marks atomic.Pointer[[userSlots]atomic.Uint32] // when each mark expires, in Unix seconds; nil until the first user
+}
+
+// add records a request of the user with the given hash.
+func (c *userCount) add(user uint64) {
+	if c.marks.Load() == nil {
+		c.marks.CompareAndSwap(nil, new([userSlots]atomic.Uint32))
+	}
+	mark, expires := &c.marks.Load()[mix(user, 0)%userSlots], uint32(time.Now().Add(UserWindow).Unix())
+	if mark.Load() != expires {
+		mark.Store(expires)
+	}
+}
+
+// PinnedUsers estimates how many sticky users of the endpoint have sent this member a request within [UserWindow].
+func (m *meter) PinnedUsers() int {
+	marks := m.users.marks.Load()
+	if marks == nil {
+		return 0
+	}
+	unmarked, now := 0, uint32(time.Now().Unix())
+	for i := range marks {
+		if marks[i].Load() <= now {
+			unmarked++
+		}
+	}
+	return int(math.Round(userSlots * math.Log(userSlots/float64(max(unmarked, 1)))))
+}
 
 // outlastsDrain reports whether the client has a sticky session on the drained endpoint e, and may still be routed
 // there.

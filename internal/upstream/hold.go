@@ -1,6 +1,8 @@
 package upstream
 
 import (
+	"time"
+
 	"github.com/kzfast/kzfast/internal/util/runclock"
 )
 
@@ -64,6 +66,46 @@ func (a Admission) isRefusedEverywhere(isFirst bool) bool {
 		}
 	}
 	return hasClosed
+}
+
+// holdsForOwnEndpoint reports whether a client that was on hold must keep waiting although it could have picked, because
+// the endpoint that its pin names is still down. Backends seldom return at the same moment, and the first would
+// otherwise take every user. If so, it puts the client on hold again.
+func (p *Pool) holdsForOwnEndpoint(l *Lease, picked *Endpoint) bool {
+	r := l.retry
+	if !r.wasOnHold() || picked == nil || l.pin == 0 || l.pin == picked.id || l.newSession || l.onBackup {
+		return false
+	}
+	if p.o.RetryDuration == 0 || runclock.Until(r.holdUntil) <= 0 {
+		return false
+	}
+	own := p.current().withID(l.pin)
+	if own == nil || !own.isDown() || own.Drained() || r.hasSkipped(own) {
+		return false
+	}
+	r.err, r.isOnHold, r.throttledAt = l.noEndpoint(), true, own
+	return true
+}
+
+// moveTime is how long a client that has waited in vain for its own endpoint may wait for another one, at least.
+const moveTime = 5 * time.Second
+
+// endHoldsForOwnEndpoints returns the clients whose own endpoint has not come back in time to the ordinary lanes, where
+// they get another endpoint rather than time out. The caller must hold q.mu.
+func (q *waitQueue) endHoldsForOwnEndpoints() {
+	held := &q.lanes[onHoldLane]
+	for at := held.waiters.Front(); at != nil && runclock.Until(waiterAt(at).deadline()) <= 0; {
+		w := waiterAt(at)
+		at = at.Next()
+		if r := w.lease.retry; r.throttledAt != nil {
+			held.remove(w)
+			r.isOnHold, r.throttledAt = false, nil
+			if runclock.Until(r.deadline) < moveTime {
+				r.deadline = runclock.Now().Add(moveTime)
+			}
+			q.laneOf(&w.lease).insert(w)
+		}
+	}
 }
 
 // hasNoRoomOnHold reports whether w must fail because maxOnHold clients already wait for a backend to come back. If so,

@@ -15,8 +15,8 @@ type Lease struct {
 	retry    *retryState // nil until an attempt fails, or the client waits or sends a handshake
 
 	// These are the fields of the Request, stored inline to avoid padding.
-	key, pin                        uint64
-	newSession, healthyOnly, framed bool
+	key, pin                                  uint64
+	newSession, onBackup, healthyOnly, framed bool
 
 	hasSlot    bool
 	hasConn    bool
@@ -28,12 +28,12 @@ type Lease struct {
 // NewLease returns a lease for a client with the routing parameters r. It has no endpoint until [Lease.Acquire] picks
 // one.
 func (p *Pool) NewLease(r Request) Lease {
-	return Lease{pool: p, key: r.Key, pin: r.Pin, newSession: r.NewSession, healthyOnly: r.HealthyOnly, framed: r.Framed}
+	return Lease{pool: p, key: r.Key, pin: r.Pin, newSession: r.NewSession, onBackup: r.OnBackup, healthyOnly: r.HealthyOnly, framed: r.Framed}
 }
 
 // Request returns the client's routing parameters, such as its hash key and the endpoint of its sticky session.
 func (l *Lease) Request() Request {
-	return Request{Key: l.key, Pin: l.pin, NewSession: l.newSession, HealthyOnly: l.healthyOnly, Framed: l.framed}
+	return Request{Key: l.key, Pin: l.pin, NewSession: l.newSession, OnBackup: l.onBackup, HealthyOnly: l.healthyOnly, Framed: l.framed}
 }
 
 // AllowDown clears Request.HealthyOnly, so that later attempts may use endpoints that are down.

@@ -25,10 +25,11 @@ const (
 type tier uint8
 
 const (
-	pinned   tier = iota // the endpoint has the client's sticky session
-	primary              // the endpoint is healthy and has a positive weight
-	backup               // the endpoint has the weight 0
-	untested             // the endpoint awaits its first active health check
+	pinned       tier = iota // the endpoint has the client's sticky session
+	primary                  // the endpoint is healthy and has a positive weight
+	pinnedBackup             // the endpoint has the weight 0, and had it already when the client was pinned to it
+	backup                   // the endpoint has the weight 0
+	untested                 // the endpoint awaits its first active health check
 	backupUntested
 	pinnedDown // the endpoint has the client's sticky session, but is down
 	down
@@ -130,7 +131,7 @@ func (c *picker) consider(i int) {
 	c.considered++
 	isDown := e.isDown()
 	if isDown && c.policy == Hash {
-		isDown = e.hasFailed() || p.refuses(e)
+		isDown = e.hasFailed() || p.refuses(e) || l.retry.hasGivenUpOn(e)
 	}
 	switch {
 	case !c.from.isCandidateFor(i, l, c.policy), e.Drained() && !l.outlastsDrain(e), l.retry.hasSkipped(e):
@@ -158,6 +159,8 @@ func (c *picker) result() (best candidate, shouldWait bool) {
 	switch {
 	case best.endpoint == nil:
 		return best, c.someFull || c.mayBeFreed
+	case c.policy == Hash && best.tier < pinnedDown && c.lease.retry.awaitsProbeOf(best.endpoint):
+		return candidate{}, true
 	case a.isPaced() && a.awaitsWindow(best.endpoint, c.policy) && a.isWindowFull(best.endpoint):
 		if c.policy == Hash {
 			c.lease.retry.awaitedPacer = &best.endpoint.pacer
@@ -195,6 +198,8 @@ func (c *picker) rank(e *Endpoint, isDown bool) candidate {
 	switch isPinned := policy == Hash && l.pin == e.id; {
 	case isPinned && isDown:
 		r.tier = pinnedDown
+	case isPinned && l.onBackup && r.tier == backup:
+		r.tier = pinnedBackup
 	case isPinned:
 		r.tier = pinned
 	case isDown && r.tier == backup:

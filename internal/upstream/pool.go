@@ -85,6 +85,8 @@ type Pool struct {
 	peers     Peers       // the cluster members that can relay connections to the backends, or nil
 	monitored atomic.Bool // endpoints are probed even while the service has no clients
 
+	hasNameClash atomic.Bool // a backend has set a cookie with the name of a sticky cookie
+
 	connectTimeout time.Duration // how long a client waits for a connect
 	isReviewing    atomic.Bool   // a reload is still checking whether this configuration admits the waiting clients
 

@@ -201,7 +201,7 @@ func (w *world) advance(c *client) {
 	if u := c.user; u != nil {
 		set := c.lease.FailoverCookie()
 		if u.backend == nil {
-			u.cookies["sid"], set = fmt.Sprint(w.rand.Uint64()), c.lease.pool.o.Sticky.affinityCookie(c.lease.endpoint)
+			u.cookies["sid"], set = fmt.Sprint(w.rand.Uint64()), string(c.lease.AffinityCookieFor([]byte("sid=")))
 		}
 		if name, value, ok := strings.Cut(set, "="); ok {
 			u.cookies[name] = value

@@ -100,8 +100,12 @@ func (l *Lease) Fail(err error) {
 	case overloaded:
 		r.failed.add(l.endpoint)
 	default:
-		r.failed.add(l.endpoint)
-		l.endpoint.suspectedUntil.Store(0)
+		if !l.pool.suspectAfterDrop(l, err) {
+			l.endpoint.suspectedUntil.Store(0)
+		}
+		if !r.staysWith(l.endpoint) {
+			r.failed.add(l.endpoint)
+		}
 		l.endpoint.lastConnect.store(connectResultOf(err))
 		event := connectionFailed
 		if l.endpoint.isIn(r.received) {

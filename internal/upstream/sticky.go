@@ -25,7 +25,8 @@ import (
 //	NAME-at=ENDPOINT      is set together with the session cookie, and has its attributes
 //	NAME-to=TAG.ENDPOINT  is set when the client has had to move, and overrides the first for the session with that tag
 //
-// The first cannot be replaced on a move, because requests do not show a cookie's Path and Domain.
+// The first cannot be replaced on a move, because requests do not show a cookie's Path and Domain. Its ENDPOINT has a
+// leading zero if a backup has set it. A backup never sets the second, so that the client returns to its session.
 type Sticky struct {
 	Cookie, Header string // the name of a cookie or of a request header
 	SessionHeader  string // the name of a header in which the backend issues a session ID; see [Sticky.ForClient]
@@ -38,6 +39,7 @@ type Sticky struct {
 const (
 	affinitySuffix = "-at"
 	failoverSuffix = "-to"
+	backupMark     = "0"
 )
 
 // A Request holds the routing parameters of a client, from which its endpoint is picked. Only the policy Hash uses Key
@@ -46,6 +48,8 @@ type Request struct {
 	Key        uint64 // a hash of what identifies the client, the same on every member
 	Pin        uint64 // the ID of the endpoint that has the client's sticky session; 0 if unknown
 	NewSession bool   // the client has no session yet, and gets the endpoint with the fewest leases
+	// OnBackup says that the pin was set while its endpoint was a backup. It then yields to any primary.
+	OnBackup bool
 	// HealthyOnly makes the client wait for an endpoint to recover, rather than try one that is down.
 	HealthyOnly bool
 	// Framed is set for the clients of a proxy service, which decodes WebSocket frames, and not for those of an
@@ -75,7 +79,7 @@ func (s Sticky) RequestOf(addr netip.Addr, c *session.Request) (r Request) {
 	if len(pin) == 0 || parseHex(tag) != sessionTag(r.Key) {
 		pin = cookie(fields, s.Cookie, affinitySuffix)
 	}
-	r.Pin = parseHex(pin)
+	r.Pin, r.OnBackup = parseHex(pin), bytes.HasPrefix(pin, []byte(backupMark))
 	return r
 }
 
@@ -102,11 +106,6 @@ func (s Sticky) valueOf(c *session.Request) []byte {
 	return value
 }
 
-// affinityCookie returns the name=value that pins a new session to e.
-func (s *Sticky) affinityCookie(e *Endpoint) string {
-	return s.Cookie + affinitySuffix + "=" + strconv.FormatUint(e.id, 16)
-}
-
 // AffinityCookieFor returns the Set-Cookie value that pins the client to the leased endpoint if the backend's setCookie
 // sets the session cookie, and otherwise nil. It copies the attributes, so that both have the same scope and lifetime:
 //
@@ -118,17 +117,27 @@ func (l *Lease) AffinityCookieFor(setCookie []byte) []byte {
 		return nil
 	}
 	name, _, attributes := splitSetCookie(setCookie)
+	if string(name) == o.Sticky.Cookie+affinitySuffix {
+		l.pool.warnOfNameClash(name, "use kz:connect.cookie in one of the two")
+	}
 	if string(name) != o.Sticky.Cookie {
 		return nil
 	}
-	return append([]byte(o.Sticky.affinityCookie(l.endpoint)), attributes...)
+	var mark string
+	if l.endpoint.standsInFor(l) {
+		mark = backupMark
+	}
+	return fmt.Appendf(nil, "%s%s=%s%x%s", name, affinitySuffix, mark, l.endpoint.id, attributes)
 }
 
 // FailoverCookie returns the name=value that keeps an existing session on the leased endpoint, or "" if the client is
-// pinned there already or has no session.
+// pinned there already, has no session, or is at a backup. The hash of its session keeps it on one backup.
 func (l *Lease) FailoverCookie() string {
 	o := &l.pool.o
-	if o.Policy != Hash || o.Sticky.Cookie == "" || l.newSession || l.pin == l.endpoint.id {
+	if o.Policy != Hash || o.Sticky.Cookie == "" || l.newSession {
+		return ""
+	}
+	if l.endpoint.standsInFor(l) || l.pin == l.endpoint.id && !l.onBackup {
 		return ""
 	}
 	return fmt.Sprintf("%s%s=%x.%x", o.Sticky.Cookie, failoverSuffix, sessionTag(l.key), l.endpoint.id)
@@ -185,7 +194,8 @@ func decoded(text string, unescape func(string) (string, error)) string {
 	return text
 }
 
-// cookie returns the value of the cookie name+suffix, or nil.
+// cookie returns the value of the cookie name+suffix, or nil. A comma ends the value only if a space follows it, since
+// the session IDs of some applications contain commas.
 func cookie(fields []http1.Field, name, suffix string) []byte {
 	for _, f := range fields {
 		if !http1.EqualFold(f.Name, "Cookie") {
@@ -195,10 +205,12 @@ func cookie(fields []http1.Field, name, suffix string) []byte {
 			if len(pair) < len(name)+len(suffix) {
 				continue
 			}
-			n, v, _ := bytes.Cut(pair, []byte("="))
-			n, found := bytes.CutSuffix(bytes.TrimSpace(n), []byte(suffix))
-			if found && string(n) == name {
-				return bytes.TrimSpace(v)
+			for joined := range bytes.SplitSeq(pair, []byte(", ")) {
+				n, v, _ := bytes.Cut(joined, []byte("="))
+				n, found := bytes.CutSuffix(bytes.TrimSpace(n), []byte(suffix))
+				if found && string(n) == name {
+					return bytes.TrimSpace(v)
+				}
 			}
 		}
 	}

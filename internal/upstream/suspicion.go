@@ -17,11 +17,15 @@ import (
 //   - An endpoint that has been silent for less than the connect timeout is only suspected. It is down, but keeps its
 //     sticky clients.
 //   - A sticky client that has timed out does not move to an endpoint whose connects time out too.
+//
+// A connection that the server closes without a response is weak evidence too. Its endpoint is suspected until a probe
+// has decided. The sticky client waits for that probe, and then tries again or moves.
 
 // A reachability records the results of recent connects to an endpoint. Times are in monotonic nanoseconds.
 type reachability struct {
 	connectedAt    atomic.Int64 // when a new connection last succeeded
 	suspectedUntil atomic.Int64 // until when the endpoint keeps its sticky clients although it is down
+	droppedTwiceAt atomic.Int64 // when the server last dropped the same client for a second time
 	lastConnect    atomicEnum[connectResult]
 }
 
@@ -44,6 +48,45 @@ func (p *Pool) suspect(e *Endpoint, began time.Time) {
 	if !e.isDown() {
 		e.suspectedUntil.Store(monotonic.Nanos(began.Add(p.connectTimeout)))
 	}
+}
+
+// A drop is a client's record of a connection that a suspected endpoint has closed without a response.
+type drop struct {
+	endpoint uint64 // the endpoint's ID; 0 if there was no drop
+	stays    bool   // the client is sticky, and tries the endpoint again if that passes its probe
+}
+
+// suspectAfterDrop reports whether err, with which the dial of l has failed, is only a dropped connection, so that the
+// endpoint keeps its sticky clients. If the endpoint has dropped a retry too, and has served no client since, then l
+// itself moves on: a server that passes its probes may still drop every handshake.
+func (p *Pool) suspectAfterDrop(l *Lease, err error) bool {
+	e, r := l.endpoint, l.retry
+	isSecond := r.drop.endpoint == e.id
+	r.drop = drop{}
+	if !isLost(err) || !p.hasStickyClients() || e.Backend.Opaque || e.IsRelayed() || len(p.Endpoints()) < 2 {
+		return false
+	}
+	if p.suspect(e, time.Now()); e.hasFailed() || e.state.load().isConfirmed() {
+		return false
+	}
+	if isSecond {
+		e.droppedTwiceAt.Store(monotonic.Now())
+	}
+	dropsAll := isSecond || e.droppedTwiceAt.Load() > e.connectedAt.Load()
+	r.drop = drop{endpoint: e.id, stays: !dropsAll && (l.pin == e.id || l.policy() == Hash)}
+	return true
+}
+
+func (r *retryState) staysWith(e *Endpoint) bool {
+	return r != nil && r.drop == drop{endpoint: e.id, stays: true}
+}
+
+// awaitsProbeOf reports whether e has dropped the client, which waits until a probe has shown whether e works.
+func (r *retryState) awaitsProbeOf(e *Endpoint) bool { return r.staysWith(e) && e.isDown() }
+
+// hasGivenUpOn reports whether e has dropped the client, and no longer keeps it even if e is only suspected.
+func (r *retryState) hasGivenUpOn(e *Endpoint) bool {
+	return r != nil && r.drop.endpoint == e.id && (!r.drop.stays || e.state.load().isConfirmed())
 }
 
 // hasFailed reports whether e is down, and the grace period in which it keeps its sticky clients is over. It reads the

@@ -36,6 +36,7 @@ type meter struct {
 
 	abandonedWait  atomic.Int64 // the total wait of clients that left without a response, in microseconds
 	pinnedRequests atomic.Uint64
+	users          userCount
 
 	// The fields below are guarded by history.mu.
 	samples []trafficSample // the totals at each change within trafficWindow

@@ -10,6 +10,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"github.com/gobwas/ws"
@@ -57,6 +58,7 @@ type cookieCell struct {
 	path      cookiePath
 	backends  []string
 	listeners map[string]net.Listener
+	drops     atomic.Int32 // how many of the next requests the backends close without a response
 }
 
 func newCookieCell(t *testing.T, path cookiePath) *cookieCell {
@@ -71,7 +73,7 @@ func newCookieCell(t *testing.T, path cookiePath) *cookieCell {
 		c.backends, c.listeners[addr] = append(c.backends, addr), l
 		go func() {
 			for conn, err := l.Accept(); err == nil; conn, err = l.Accept() {
-				go greet(conn, path)
+				go greet(conn, path, &c.drops)
 			}
 		}()
 	}
@@ -79,7 +81,7 @@ func newCookieCell(t *testing.T, path cookiePath) *cookieCell {
 }
 
 // greet tells a client the backend's address, and which cookies it has received. It sets the cookie in Set-Me.
-func greet(conn net.Conn, path cookiePath) {
+func greet(conn net.Conn, path cookiePath, drops *atomic.Int32) {
 	defer conn.Close()
 	in := bufio.NewReader(conn)
 	if path.connect == "tcp" {
@@ -88,7 +90,7 @@ func greet(conn net.Conn, path cookiePath) {
 		return
 	}
 	r, err := http.ReadRequest(in)
-	if err != nil {
+	if err != nil || drops.Add(-1) >= 0 {
 		return
 	}
 	greeting, header := fmt.Sprintf("<%s|%s>", conn.LocalAddr(), r.Header.Get("Cookie")), http.Header{}

@@ -41,7 +41,7 @@ func (h *Handler) RequestFields(r *session.Request) (fields []http1.Field) {
 func (h *Handler) ResponseRewriter(w *session.Worker, r *session.Request) func(*upstream.Lease, *http1.Response) []http1.Field {
 	s := h.acceptHandlerOf(r)
 	c := &connection{h: h, pool: h.poolOf(w), w: w, exchange: exchange{handler: s, host: bytes.Clone(r.Head.Authority)}}
-	c.req.hints = s.hintsOf(r, r.Head)
+	c.req.hints, c.req.cookie.OverTLS = s.hintsOf(r, r.Head), r.Secure
 	if h.o.PublicHost || h.o.Forwarded == mode.Inject {
 		c.public = bytes.Clone(r.Host)
 	}

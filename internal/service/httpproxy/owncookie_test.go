@@ -52,3 +52,16 @@ func TestOwnCookieIsInTheFinalResponseOnly(t *testing.T) {
 		t.Errorf("interim response %q, final response %q", interim, final)
 	}
 }
+
+func TestOwnCookieDoesNotWeakenAStoredResponse(t *testing.T) {
+	back := startBackend(t, func(w http.ResponseWriter, r *http.Request) {
+		w.Header()["Cache-Control"] = r.Header["Want"]
+		w.WriteHeader(http.StatusNotModified)
+	})
+	_, addr := serve(t, back, Options{Upstream: ownCookie})
+	for want, lines := range map[string][]string{"private, no-cache": nil, "private, max-age=60": {"Want: max-age=60"}} {
+		if h := get(t, addr, "/a/", lines...).Header; h.Get("Cache-Control") != want || h.Get("Set-Cookie") == "" {
+			t.Errorf("the 304 has %v, want a cookie and the Cache-Control %q", h, want)
+		}
+	}
+}

@@ -48,7 +48,7 @@ func (s *acceptHandler) appendRequest(dst []byte, c *connection, r *http1.Reques
 	h, v, b, a := s.h, c.requester, c.backend, &c.req
 	req := v.Request()
 	*a = requestInfo{at: v.Worker().Loop.Now(), head: string(req.Method) == "HEAD", http10: r.Minor == 0, expectsContinue: r.Expect100, noRetry: !req.CanRetry()}
-	a.hints = s.hintsOf(req, r)
+	a.hints, a.cookie.OverTLS = s.hintsOf(req, r), req.Secure
 	if h.o.Upstream.Cookie != nil {
 		a.cookie = h.upstreams.CookieRequestOf(req)
 	}

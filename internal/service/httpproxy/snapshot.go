@@ -31,8 +31,9 @@ type RequestSnapshot struct {
 
 	QueuedAt time.Time // QueuedAt is when it was queued, from upstream.WaitStartToWallClock.
 
-	Key, Pin   uint64 // Key and Pin select the backend; see upstream.Request.
-	NewSession bool
+	Key, Pin             uint64 // Key and Pin select the backend; see upstream.Request.
+	NewSession, OnBackup bool
+	Cookie               upstream.CookieRequest // Cookie decides whether the response sets the sticky cookie, and how.
 
 	Reused, Sent, Stalled bool
 	// Own is set if NTLM or Negotiate ties the connection to one client. It is also set for an unsent request that uses
@@ -46,6 +47,7 @@ type RequestSnapshot struct {
 	Head      []byte // Head is a copy of the request head, if a redirect or a retry status may need it.
 	Redirect  string // Redirect is the URL of the redirect being followed, or "".
 	Redirects int
+	SetCookie []byte // SetCookie is the sticky cookie for the response at the end of the redirects, or nil.
 	Trailers  *TrailersSnapshot
 	Buffer    *BufferSnapshot // Buffer is the buffered request body, or nil.
 
@@ -74,7 +76,7 @@ type TrailersSnapshot struct {
 func (c requestHandler) Snapshot(p session.Passage) (_ any, ok bool) {
 	a, r := &c.req, c.lease.Request()
 	k := &RequestSnapshot{
-		BackEnd: c.backend.Connect.String(), Stream: -1, Key: r.Key, Pin: r.Pin, NewSession: r.NewSession,
+		BackEnd: c.backend.Connect.String(), Stream: -1, Key: r.Key, Pin: r.Pin, NewSession: r.NewSession, OnBackup: r.OnBackup, Cookie: a.cookie,
 		Reused: c.reused, Own: c.private != nil || c.early != nil && http1.HeadHasConnectionAuth(c.early.B), Sent: c.requestSent, Stalled: c.stalled,
 		Host: slices.Clone(c.host), Public: slices.Clone(c.public), Head: slices.Clone(c.requestHead), Hints: a.hints,
 		Asked:  RequestHeadSnapshot{c.w.Loop.Now().Sub(a.at), a.head, a.http10, a.expectsContinue, a.continueSent, a.noRetry, a.grpc, a.upgrade, a.key, a.hasToken, a.login.User, a.login.Roles, a.login.Claims},
@@ -86,7 +88,7 @@ func (c requestHandler) Snapshot(p session.Passage) (_ any, ok bool) {
 		k.QueuedAt = upstream.WaitStartToWallClock(a.queued)
 	}
 	if c.redirect != nil {
-		k.Redirect, k.Redirects = c.redirect.to.String(), c.redirect.count
+		k.Redirect, k.Redirects, k.SetCookie = c.redirect.to.String(), c.redirect.count, c.redirect.cookie
 	}
 	if c.trailers != nil {
 		k.Trailers = &TrailersSnapshot{c.trailers.body.Keep(), slices.Clone(c.trailers.line)}
@@ -147,12 +149,12 @@ func (k *RequestSnapshot) restore(s *acceptHandler, rc loophttp.RequestContext) 
 		return nil, err
 	}
 	c := &connection{h: h, pool: h.poolOf(w), w: w, backend: backend, socket: socket{reused: k.Reused, mark: w.Reuse.Mark()}}
-	c.lease = h.upstreams.NewLease(upstream.Request{Key: k.Key, Pin: k.Pin, NewSession: k.NewSession})
+	c.lease = h.upstreams.NewLease(upstream.Request{Key: k.Key, Pin: k.Pin, NewSession: k.NewSession, OnBackup: k.OnBackup})
 	c.exchange = exchange{
 		requester: rc, rc: rc, handler: s, host: k.Host, public: k.Public, requestHead: k.Head, requestSent: k.Sent, stalled: k.Stalled,
 		req: requestInfo{
 			at: w.Loop.Now().Add(-a.Age), head: a.Head, http10: a.HTTP10, expectsContinue: a.Waits, continueSent: a.Told, noRetry: a.Once, grpc: a.GRPC,
-			upgrade: a.Upgrade, key: a.Key, hasToken: a.HasToken, login: headers.Login{User: a.User, Roles: a.Roles, Claims: a.Claims}, hints: k.Hints,
+			upgrade: a.Upgrade, key: a.Key, hasToken: a.HasToken, login: headers.Login{User: a.User, Roles: a.Roles, Claims: a.Claims}, hints: k.Hints, cookie: k.Cookie,
 		},
 		body: k.Body.Body(), responding: k.Responding, keepAlive: k.KeepAlive, dechunk: k.Dechunk, duplex: k.Duplex, responseDone: k.Trails,
 		throttled: k.Responding && rc.Congested(),
@@ -169,7 +171,7 @@ func (k *RequestSnapshot) restore(s *acceptHandler, rc loophttp.RequestContext) 
 		c.trailers = &trailers{s: s, owners: session.OwnersOf(rc), body: t.Body.Body(), line: t.Line}
 	}
 	if k.Redirect != "" {
-		c.redirect = &redirect{count: k.Redirects}
+		c.redirect = &redirect{count: k.Redirects, cookie: k.SetCookie}
 		c.redirect.to, err = url.Parse(k.Redirect)
 	}
 	return c, err

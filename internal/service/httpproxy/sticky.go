@@ -32,7 +32,7 @@ func (c *connection) failoverCookie() []byte {
 	}
 	a := &c.handler.accept
 	cookie += "; Path=" + cmp.Or(strings.TrimSuffix(a.path, "/"), "/") + "; Max-Age=2592000; HttpOnly"
-	if a.scheme == "https" {
+	if c.isOverTLS() {
 		cookie += "; Secure; SameSite=None"
 	}
 	return []byte(cookie)
@@ -61,13 +61,19 @@ func (c *connection) issueCookie() []byte {
 		return c.redirect.cookie
 	}
 	r := c.req.cookie
-	r.OverTLS = r.OverTLS || c.handler.accept.scheme == "https" // A request restored after a binary upgrade has lost req.cookie.
+	r.OverTLS = c.isOverTLS()
 	return c.lease.IssueCookie(r)
+}
+
+// isOverTLS reports whether the client uses TLS, with the gateway or with a trusted proxy. The snapshot of an earlier
+// release does not say so, which leaves only the accept.
+func (c *connection) isOverTLS() bool {
+	return c.req.cookie.OverTLS || c.handler.accept.scheme == "https"
 }
 
 // withStickyCookie adds the gateway's own sticky cookie to the fields of a response, if the client needs it.
 func (c *connection) withStickyCookie(status int, fields []http1.Field) []http1.Field {
-	fields = slices.DeleteFunc(fields, c.h.o.Upstream.Cookie.IsSetBy)
+	fields = slices.DeleteFunc(fields, c.h.upstreams.DropsHeader)
 	isInterim := status < http.StatusOK && status != http.StatusSwitchingProtocols
 	if isInterim || c.rc == nil { // For a WebSocket handshake, package proxy sets the cookie.
 		return fields
@@ -77,7 +83,7 @@ func (c *connection) withStickyCookie(status int, fields []http1.Field) []http1.
 		return fields
 	}
 	if status != http.StatusSwitchingProtocols {
-		fields = keepFromSharedCaches(fields)
+		fields = keepFromSharedCaches(status, fields)
 	}
 	return append(fields, http1.Field{Name: []byte("Set-Cookie"), Value: cookie})
 }
@@ -87,9 +93,15 @@ var cacheDirective = regexp.MustCompile(`(?:[^\s,"]|"[^"]*")+`)
 
 // keepFromSharedCaches marks a response with a sticky cookie as private, because a shared cache would pin all its
 // clients to one backend. Cache directives for browsers are kept.
-func keepFromSharedCaches(fields []http1.Field) []http1.Field {
-	control := []byte("private")
-	for _, directive := range cacheDirective.FindAll(http1.JoinLines(fields, "Cache-Control"), -1) {
+//
+// The Cache-Control of a 304 replaces the stored one (RFC 9111 §3.2). If the backend has sent none, the stored one is
+// unknown, and only no-cache is sure not to weaken it.
+func keepFromSharedCaches(status int, fields []http1.Field) []http1.Field {
+	control, directives := []byte("private"), cacheDirective.FindAll(http1.JoinLines(fields, "Cache-Control"), -1)
+	if status == http.StatusNotModified && len(directives) == 0 {
+		control = append(control, ", no-cache"...)
+	}
+	for _, directive := range directives {
 		name, _, _ := bytes.Cut(directive, []byte("="))
 		if !http1.IsOneOf(name, "public", "private", "s-maxage") {
 			control = append(append(control, ", "...), directive...)

@@ -213,7 +213,7 @@ func (p *pair) responseFields(r *http1.Response) (fields []http1.Field) {
 		switch {
 		case http1.HasPrefix(f.Name, "Sec-WebSocket-") && !http1.EqualFold(f.Name, "Sec-WebSocket-Version"), http1.EqualFold(f.Name, resumeHeader):
 		case headers.HandshakeResponseHop.Ends(f.Name, listed), http1.IsOneOf(f.Name, "Date", "Server"):
-		case p.s.o.Upstream.Cookie.IsSetBy(f):
+		case p.s.upstreams.DropsHeader(f):
 		default:
 			if sticky.IsSetIn101 {
 				fields = appendAffinityCookie(fields, f, &p.lease)

@@ -113,7 +113,7 @@ func retriesOwnEndpoint(p *pair, err error) bool {
 	if hasResponse || errors.Is(err, os.ErrDeadlineExceeded) {
 		return false
 	}
-	return p.lease.IsSticky() && p.handover == nil && p.sends == 1 && len(p.s.upstreams.Endpoints()) > 1
+	return p.lease.IsSticky() && p.sends == 1 && len(p.s.upstreams.Endpoints()) > 1
 }
 
 // onFailedHandshake retries a failed handshake by the rules of the HTTP proxy that shares the pool. If kz:handover is
