@@ -42,6 +42,7 @@ type backend struct {
 	checksToFail atomic.Int32 // the next health checks
 	checks       atomic.Int32 // that it has received
 	fault        atomic.Pointer[fault]
+	intercept    atomic.Pointer[func(http.ResponseWriter, *http.Request) bool] // see interceptWith
 
 	mu       sync.Mutex
 	http     *http.Server // nil while it is stopped
@@ -144,6 +145,9 @@ func (b *backend) socketSources() (ips []string) {
 }
 
 func (b *backend) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	if serve := b.intercept.Load(); serve != nil && (*serve)(w, r) {
+		return
+	}
 	switch r.URL.Path {
 	case socketPath:
 		b.serveSocket(w, r)

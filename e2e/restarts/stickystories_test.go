@@ -24,12 +24,12 @@ func stickyStories() []story {
 	}
 	byCookie := byAddress
 	byCookie.options, byCookie.haproxyPolicy = ownCookie, slices.Concat(byAddress.haproxyPolicy, haproxyCookie)
-	return []story{
+	return append([]story{
 		handshakeSessionStory(),
 		socketIOExampleStory(),
 		pollingRestartStory("address", byAddress),
 		pollingRestartStory("cookie", byCookie),
-	}
+	}, moveStories()...)
 }
 
 // handshakeSessionStory has users return to a proxy whose backends start a session in their 101.
