@@ -112,17 +112,9 @@ var variableForm = regexp.MustCompile(`^(\$[a-z_]+|\{[a-z][\w.-]*\})$`)
 // headerChanges reads the options of one direction. Messages never quote a header's value, which may be a secret.
 func (l *loader) headerChanges(n *node, setTag, removeTag string, taken map[string]string) (changes HeaderChanges) {
 	for _, c := range n.one("properties").all(setTag) {
-		name, value, hasColon := strings.Cut(c.text, ":")
-		name, value = strings.TrimSpace(name), strings.TrimSpace(value)
-		switch {
-		case c.bad:
-		case !hasColon || !httpguts.ValidHeaderFieldName(name) || !httpguts.ValidHeaderFieldValue(value):
-			l.errorf(c.pos, "E-4", "%s: <%s> is not a header line; write a name, a colon and a value on one line, such as X-Frame-Options: DENY", l.service(n), setTag)
-		case l.checkHeaderName(n, c, name, taken):
-			if variableForm.MatchString(value) {
-				l.warnf(c.pos, "KZ-16", "%s: <%s> sends %s literally, because headers take no variables; write a fixed value, or remove it", l.service(n), setTag, shown(value))
-			}
-			changes.Set = append(changes.Set, Header{name, value})
+		if h, ok := l.headerLine(n, c, "X-Frame-Options: DENY"); ok && l.checkHeaderName(n, c, h.Name, taken) {
+			l.warnOfVariable(n, c, h)
+			changes.Set = append(changes.Set, h)
 		}
 	}
 	for _, c := range n.one("properties").all(removeTag) {
@@ -139,6 +131,31 @@ func (l *loader) headerChanges(n *node, setTag, removeTag string, taken map[stri
 	return changes
 }
 
+// headerLine reads the option c, whose value is a header line like example.
+func (l *loader) headerLine(n, c *node, example string) (h Header, ok bool) {
+	name, value, hasColon := strings.Cut(c.text, ":")
+	h = Header{strings.TrimSpace(name), strings.TrimSpace(value)}
+	ok = hasColon && httpguts.ValidHeaderFieldName(h.Name) && httpguts.ValidHeaderFieldValue(h.Value)
+	if !ok && !c.bad {
+		l.errorf(c.pos, "E-4", "%s: <%s> is not a header line; write a name, a colon and a value on one line, such as %s", l.service(n), c.tag(), example)
+	}
+	return h, ok && !c.bad
+}
+
+func (l *loader) warnOfVariable(n, c *node, h Header) {
+	if variableForm.MatchString(h.Value) {
+		l.warnf(c.pos, "KZ-16", "%s: <%s> sends %s literally, because headers take no variables; write a fixed value, or remove it", l.service(n), c.tag(), shown(h.Value))
+	}
+}
+
+const protocolHeaderFault = "which the protocol depends on and kzfast handles itself; remove it"
+
+// isProtocolHeader reports whether HTTP, the WebSocket handshake or one of our extensions depends on a header.
+func isProtocolHeader(name string) bool {
+	low := foldHeader(name)
+	return slices.Contains(framing, low) || isHandshakeHeader(name) || strings.HasPrefix(low, "kz-") || slices.Contains([]string{"date", "expect", "keep-alive"}, low)
+}
+
 // checkHeaderName reports whether the option c may change a header.
 func (l *loader) checkHeaderName(n, c *node, name string, taken map[string]string) bool {
 	var why string
@@ -149,8 +166,8 @@ func (l *loader) checkHeaderName(n, c *node, name string, taken map[string]strin
 		why = "which kzfast writes; use <kz:connect.host>, or name the host in <connect>"
 	case low == "via":
 		why = "which kzfast writes; use <kz:connect.via>"
-	case slices.Contains(framing, low), isHandshakeHeader(name), strings.HasPrefix(low, "kz-"), slices.Contains([]string{"date", "expect", "keep-alive"}, low):
-		why = "which the protocol depends on and kzfast handles itself; remove it"
+	case isProtocolHeader(name):
+		why = protocolHeaderFault
 	default:
 		return true
 	}
@@ -188,7 +205,7 @@ func (l *loader) checkHandshakeHeaders(n *node, s *Service, p settings) {
 // setsSecretHeader reports whether c gives a request a header that is named like a credential.
 func setsSecretHeader(c *node) bool {
 	name, _, _ := strings.Cut(c.text, ":")
-	return c.tag() == requestSet && (secretName.MatchString(name) || credentialHeader.MatchString(name))
+	return (c.tag() == requestSet || c.tag() == probeHeader) && (secretName.MatchString(name) || credentialHeader.MatchString(name))
 }
 
 var credentialHeader = regexp.MustCompile(`(?i)auth|cookie|key`)

@@ -96,7 +96,8 @@ func TestWrongTokenSubprotocolNamesPlaceAndRemedy(t *testing.T) {
 }
 
 func TestCredentialsInFixedHeadersAreNotShown(t *testing.T) {
-	properties := element(requestSet, "Authorization: Bearer hunter2") + element(requestSet, "X-Api-Key: hunter2") + element(requestSet, "X-Stage: test")
+	properties := element(requestSet, "Authorization: Bearer hunter2") + element(requestSet, "X-Api-Key: hunter2") + element(requestSet, "X-Stage: test") +
+		element("kz:connect.probe", "/health") + element(probeHeader, "Authorization: Bearer hunter2")
 	shown := fmt.Sprint(mustParse(t, "a.xml", proxyWith("proxy", "ws", properties, "")).Settings)
 	if strings.Contains(shown, "hunter2") || !strings.Contains(shown, "X-Stage: test") {
 		t.Errorf("the settings are %s", shown)

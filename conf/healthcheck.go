@@ -1,9 +1,12 @@
 package conf
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 	"time"
+
+	"golang.org/x/net/http/httpguts"
 )
 
 // A HealthCheck tunes the active health check of a service.
@@ -13,6 +16,10 @@ type HealthCheck struct {
 	Statuses []StatusRange `conf:"kz:connect.probe.status"`
 	Failures int           `conf:"kz:connect.probe.failures"` // in a row, to take a backend out
 	Passes   int           `conf:"kz:connect.probe.passes"`   // in a row, to bring it back
+
+	Port    int      `conf:"kz:connect.probe.port"` // 0 for the backend's
+	IsPlain bool     `conf:"kz:connect.probe.tls"`  // Port has no TLS, even if the backend does
+	Headers []Header // they replace the default headers of the same name
 }
 
 // A StatusRange is the HTTP statuses from Low to High, both included.
@@ -41,10 +48,22 @@ var healthCheckRows = []Entry{
 		within(1, maxChecksInARow),
 	row("kz:connect.probe.passes", Integer, "1", "Passed checks in a row that bring a backend back").
 		within(1, maxChecksInARow),
+	row(probePort, Integer, "", "Port of the active health check, if it is [not the backend's](backend-selection.md#a-check-with-its-own-port-and-headers). "+
+		"With it, `kz:connect.probe` can also check a TCP backend").
+		unset("the backend's").within(1, 65535),
+	oneOf(probeTLS, "on", "Whether `kz:connect.probe.port` uses TLS if the backend does", means("on", false), means("off", true)),
+	row(probeHeader, Name, "", "Header for each request of `kz:connect.probe`, as `Name: value`. It replaces the default one, such as `Host`").
+		times(0, Many),
 	row("kz:connect.retry.duration", Interval, "0", "How long a client is "+
 		"[held](backend-selection.md#while-every-backend-refuses-connections) while every backend refuses connections, up to `10 min`").
 		reading(retryDuration).on(refusingBackends),
 }
+
+const (
+	probePort   = "kz:connect.probe.port"
+	probeTLS    = "kz:connect.probe.tls"
+	probeHeader = "kz:connect.probe.header"
+)
 
 const (
 	maxChecksInARow = 100
@@ -106,7 +125,7 @@ func lacksActiveCheck(n *node, u *Upstream) bool {
 	return !u.HasActiveCheck() && !properties.spoilt("kz:connect.probe") && !properties.spoilt("kz:connect.probe.interval")
 }
 
-// checkHealthCheck finds options for a health check that the service does not have.
+// checkHealthCheck reads the headers of the health check, and finds options for a check that the service does not have.
 func (l *loader) checkHealthCheck(n *node, s *Service, p settings, u *Upstream) {
 	refuse := func(option, why string) {
 		if p.has(option) {
@@ -123,9 +142,50 @@ func (l *loader) checkHealthCheck(n *node, s *Service, p settings, u *Upstream) 
 		refuse("kz:connect.probe.interval", "cannot be used with a udp backend, which has no connection to check; remove it")
 	}
 	if lacksActiveCheck(n, u) {
-		for _, option := range []string{"kz:connect.probe.timeout", "kz:connect.probe.failures", "kz:connect.probe.passes"} {
+		for _, option := range []string{"kz:connect.probe.timeout", "kz:connect.probe.failures", "kz:connect.probe.passes", probePort} {
 			refuse(option, "needs an active health check; add <kz:connect.probe> with a path, or "+
 				"<kz:connect.probe.interval> for a check that only connects")
 		}
+	} else if i := slices.IndexFunc(s.Connects, func(u URI) bool { return !s.hasTCPPort(u) }); i >= 0 {
+		refuse(probePort, fmt.Sprintf("cannot be used with %s, which is not reached at a TCP port; remove it", s.Connects[i]))
 	}
+	if u.Check.IsPlain && !hasProbePort(n, u) {
+		refuse(probeTLS, "off needs a port without TLS; add <kz:connect.probe.port>, or remove it")
+	}
+	if u.Probe == "" && !n.one("properties").spoilt("kz:connect.probe") {
+		refuse(probeHeader, "needs a request; add <kz:connect.probe>, or remove it")
+	}
+	u.Check.Headers = l.probeHeaders(n, s)
+}
+
+// hasProbePort reports whether the check has its own port, even if with an error that has been reported.
+func hasProbePort(n *node, u *Upstream) bool {
+	return u.Check.Port != 0 || n.one("properties").spoilt(probePort)
+}
+
+// hasTCPPort reports whether the backend u of s is reached at a TCP port, and not at a socket, a pipe or a tunnel.
+func (s *Service) hasTCPPort(u URI) bool {
+	carrier := s.Carrier(u).URI
+	return carrier.Scheme != "udp" && carrier.Scheme != "pipe" && carrier.Socket == ""
+}
+
+// probeHeaders reads kz:connect.probe.header. Messages never quote a header's value, which may be a secret.
+func (l *loader) probeHeaders(n *node, s *Service) (list []Header) {
+	isHost := func(h Header) bool { return strings.EqualFold(h.Name, "Host") }
+	for _, c := range n.one("properties").all(probeHeader) {
+		h, ok := l.headerLine(n, c, "Host: app.example.com")
+		switch {
+		case !ok:
+		case isHost(h) && (h.Value == "" || !httpguts.ValidHostHeader(h.Value)):
+			l.errorf(c.pos, "E-4", "%s: <%s> has no valid host; write a name and perhaps a port, such as Host: app.example.com", l.service(n), probeHeader)
+		case isHost(h) && slices.ContainsFunc(list, isHost):
+			l.errorf(c.pos, "KZ-16", "%s: <%s> sets Host a second time; remove one of the two", l.service(n), probeHeader)
+		case !isHost(h) && isProtocolHeader(h.Name), s.IsGRPC() && strings.EqualFold(h.Name, "Content-Type"):
+			l.errorf(c.pos, "KZ-16", "%s: <%s> cannot change %s, %s", l.service(n), probeHeader, h.Name, protocolHeaderFault)
+		default:
+			l.warnOfVariable(n, c, h)
+			list = append(list, h)
+		}
+	}
+	return list
 }

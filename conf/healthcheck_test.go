@@ -15,8 +15,9 @@ func TestHealthCheckOptionsAreRead(t *testing.T) {
 	properties := element("kz:connect.probe", "/health") + element("kz:connect.probe.interval", "500ms") +
 		element("kz:connect.probe.timeout", "2") + element("kz:connect.probe.status", "200-399, 401") +
 		element("kz:connect.probe.failures", "3") + element("kz:connect.probe.passes", "2") +
+		element(probePort, "8081") + element(probeTLS, "off") + element(probeHeader, " Host:app.test") + element(probeHeader, "X-Key: a: b") +
 		element("kz:connect.retry.duration", "1 min")
-	want := HealthCheck{500 * time.Millisecond, 2 * time.Second, []StatusRange{{200, 399}, {401, 401}}, 3, 2}
+	want := HealthCheck{500 * time.Millisecond, 2 * time.Second, []StatusRange{{200, 399}, {401, 401}}, 3, 2, 8081, true, []Header{{"Host", "app.test"}, {"X-Key", "a: b"}}}
 	for _, kind := range []string{"proxy", "site"} {
 		c, found := parseProperties(kind, properties)
 		if found.Failed() {
@@ -56,12 +57,31 @@ func TestHealthCheckOptionsAreChecked(t *testing.T) {
 		{"site", "", "probe.timeout", "1", "needs an active health check"},
 		{"site", "", "probe.failures", "2", "needs an active health check"},
 		{"proxy", "", "probe.passes", "2", "needs an active health check"},
+		{"proxy tcp", interval, "probe.port", "9200", ""},
+		{"proxy tcp", element(probePort, "9200"), "probe", "/health", ""},
+		{"proxy tcp", "", "probe", "/health", "or add <kz:connect.probe.port>"},
+		{"site", path, "probe.port", "0", "from 1 to 65535"},
+		{"site", path, "probe.port", "65536", "from 1 to 65535"},
+		{"site", "", "probe.port", "8081", "needs an active health check"},
+		{"proxy udp", path, "probe.port", "8081", "not reached at a TCP port"},
+		{"site", path, "probe.tls", "off", "add <kz:connect.probe.port>"},
+		{"site", interval, "probe.header", "X-Key: hunter2", "needs a request"},
+		{"site", path, "probe.header", "X-Key hunter2", "such as Host: app.example.com"},
+		{"site", path, "probe.header", "X-Key: hunter2&#127;", "on one line"},
+		{"site", path, "probe.header", "Host: http://hunter2/", "has no valid host"},
+		{"site", path, "probe.header", "Host:", "has no valid host"},
+		{"site", path + element(probeHeader, "host: a"), "probe.header", "Host: b", "a second time"},
+		{"site", path, "probe.header", "Content-Length: 1", "kzfast handles itself"},
+		{"site", path, "probe.header", "Host: $host", "write a fixed value"},
 		{"proxy udp", "", "probe.interval", "2", "no connection to check"},
 		{"proxy udp", "", "retry.duration", "2", "has no effect"},
 		{"proxy", element("kz:handover", "any-end"), "retry.duration", "2", "has no effect"},
 	} {
 		option := "kz:connect." + c.option
 		_, found := parseProperties(c.kind, c.beside+element(option, c.value))
+		if strings.Contains(found.String(), "hunter2") {
+			t.Errorf("<%s> shows a header's value: %s", option, found)
+		}
 		var about []string
 		for _, d := range found {
 			if strings.Contains(d.Text, "<"+option+">") && d.Pos.Line > 0 {

@@ -168,7 +168,7 @@ func (l *loader) checkUpstream(n *node, s *Service, p settings, u *Upstream) {
 			l.errorf(p.pos("kz:connect.weights"), "KZ-16", "%s: <kz:connect.weights> and <connect> differ in number, %d and %d; write a weight for each connect, in their order", l.service(n), len(items), len(s.Connects))
 		}
 	}
-	l.checkProbe(n, s, p, u.Probe)
+	l.checkProbe(n, s, p, u)
 	l.checkHealthCheck(n, s, p, u)
 	l.checkCookie(n, s, p, u)
 	l.checkRelay(n, s, p, u)
@@ -238,7 +238,8 @@ func (l *loader) checkHashKey(n *node, s *Service, p settings, by upstream.Stick
 	}
 }
 
-func (l *loader) checkProbe(n *node, s *Service, p settings, path string) {
+func (l *loader) checkProbe(n *node, s *Service, p settings, u *Upstream) {
+	path := u.Probe
 	if path == "" {
 		return
 	}
@@ -250,8 +251,8 @@ func (l *loader) checkProbe(n *node, s *Service, p settings, path string) {
 	if !IsProbePath(path) {
 		l.errorf(at, "E-4", "%s: <kz:connect.probe> %q is not the path of a request; write one such as /health", l.service(n), shown(path))
 	}
-	if i := slices.IndexFunc(s.Connects, func(u URI) bool { return !slices.Contains(probeSchemes, u.Scheme) }); i >= 0 {
-		l.errorf(at, "KZ-16", "%s: <kz:connect.probe> cannot be used with %s, which does not respond to GET; remove one of the two", l.service(n), s.Connects[i])
+	if i := slices.IndexFunc(s.Connects, func(u URI) bool { return !slices.Contains(probeSchemes, u.Scheme) }); i >= 0 && !hasProbePort(n, u) {
+		l.errorf(at, "KZ-16", "%s: <kz:connect.probe> cannot be used with %s, which does not respond to GET; remove one of the two, or add <kz:connect.probe.port>", l.service(n), s.Connects[i])
 	}
 }
 

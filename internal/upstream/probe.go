@@ -2,6 +2,7 @@ package upstream
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"time"
 
@@ -51,9 +52,18 @@ func (h *healthChecker) probeInParallel(e *Endpoint, generation int) {
 	}
 }
 
+type routineKey struct{}
+
+// IsRoutineProbe reports whether ctx is that of a scheduled probe of an endpoint that is up, so that a pass changes
+// nothing.
+func IsRoutineProbe(ctx context.Context) bool { return ctx.Value(routineKey{}) != nil }
+
 func (h *healthChecker) callProbe(e *Endpoint, timeout time.Duration) error {
 	ctx, cancel := runclock.WithTimeout(h.ctx, timeout)
 	defer cancel()
+	if !e.isDown() && !e.untested.Load() {
+		ctx = context.WithValue(ctx, routineKey{}, true)
+	}
 	return e.Backend.Probe(ctx, e.Addr)
 }
 

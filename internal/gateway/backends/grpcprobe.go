@@ -33,20 +33,21 @@ var servingStatuses = map[uint64]string{0: "UNKNOWN", 2: "NOT_SERVING", 3: "SERV
 
 // checkGRPC calls grpc.health.v1.Health/Check on conn, a connection to the backend u. With kz:connect.probe, the
 // backend must report SERVING. Otherwise any response passes, even UNIMPLEMENTED.
-func checkGRPC(ctx context.Context, conn net.Conn, c *conf.Service, u conf.URI) error {
+func checkGRPC(ctx context.Context, conn net.Conn, c *conf.Service, u conf.URI, usesTLS bool) error {
 	service, isStrict := conf.ParseGRPCProbe(c.Upstream().Probe)
 	target := url.URL{Scheme: "http", Host: u.Authority(), Path: grpcCheckPath}
-	if c.Carrier(u).TLS {
+	if usesTLS {
 		target.Scheme = "https"
 	}
 	request, err := http.NewRequestWithContext(ctx, http.MethodPost, target.String(), bytes.NewReader(healthRequest(service)))
 	if err != nil {
 		return err
 	}
-	if host, _ := publicOrigin(c); c.SendsPublicHost(u) && host != "" {
-		request.Host = host
+	request.Header = http.Header{"Content-Type": {"application/grpc"}, "Te": {"trailers"}}
+	for _, h := range withProbeHeaders(c, []conf.Header{{Name: "Host", Value: probeHost(c, u)}, {Name: "User-Agent", Value: http1.Agent}}) {
+		request.Header.Add(h.Name, h.Value)
 	}
-	request.Header = http.Header{"Content-Type": {"application/grpc"}, "Te": {"trailers"}, "User-Agent": {http1.Agent}}
+	request.Host = request.Header.Get("Host") // net/http sends this field in place of the header
 	response, err := http2Over(conn).RoundTrip(request)
 	if err != nil {
 		return err

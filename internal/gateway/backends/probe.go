@@ -38,61 +38,83 @@ const dropTime = 300 * time.Millisecond
 //   - of another backend that speaks HTTP, any response for its own path, since the kernel accepts connections for a
 //     process that hangs;
 //   - of a TCP backend, that the connection stays open for a moment.
+//
+// With kz:connect.probe.port, it expects that of another port; see checkOwnPort.
 func (d *Dialer) Probe(c *conf.Service, u conf.URI, path *dialer.Path) upstream.ProbeFunc {
-	o := c.Upstream()
-	hasHandover := c.HTTPProxy != nil && c.HTTPProxy.Handover != mode.NoHandover
-	var preamble []byte
+	p := prober{Dialer: d, service: c, uri: u, path: path}
 	if c.ConnectOptions.ProxyProtocol {
-		preamble = ownHead()
+		p.preamble = ownHead()
 	}
-	run := func(ctx context.Context, addr netip.AddrPort, check func(net.Conn) error) error {
-		conn, err := d.dialProbe(ctx, session.DialInfo{Addr: addr, Path: path, Preamble: preamble, IsProbe: true})
-		if err != nil {
-			return err
-		}
-		defer conn.Close()
-		defer context.AfterFunc(ctx, func() { _ = conn.Close() })()
-		err = check(conn)
-		switch {
-		case err != nil && ctx.Err() != nil:
-			return upstream.ErrNoResponse
-		case errors.Is(err, io.EOF):
-			return io.ErrUnexpectedEOF
-		}
+	if p.hasOwnPort() {
+		return p.checkOwnPort
+	}
+	return p.check
+}
+
+// A prober checks one port of a backend.
+type prober struct {
+	*Dialer
+	service  *conf.Service
+	uri      conf.URI
+	path     *dialer.Path
+	preamble []byte
+}
+
+// run connects to addr, and calls check with the connection.
+func (p prober) run(ctx context.Context, addr netip.AddrPort, check func(net.Conn) error) error {
+	conn, err := p.dialProbe(ctx, session.DialInfo{Addr: addr, Path: p.path, Preamble: p.preamble, IsProbe: true})
+	if err != nil {
 		return err
 	}
-	return func(ctx context.Context, addr netip.AddrPort) error {
-		switch {
-		case u.IsGRPC():
-			return run(ctx, addr, func(conn net.Conn) error { return checkGRPC(ctx, conn, c, u) })
-		case o.Probe != "":
-			return run(ctx, addr, func(conn net.Conn) error { return expectSuccess(conn, probeRequest(c, u, o.Probe), o) })
-		case c.Carrier(u).URI.Scheme == "udp":
-			return run(ctx, addr, func(net.Conn) error { return nil })
-		case o.HasActiveCheck():
-			if err := run(ctx, addr, expectOpen); !errors.Is(err, upstream.ErrNoResponse) {
-				return err
-			}
-			return nil // The connection stayed open for a timeout that is shorter than dropTime.
-		case u.Raw():
-			return run(ctx, addr, expectOpen)
-		}
-		dropped := false
-		err := run(ctx, addr, func(conn net.Conn) error {
-			err := expectResponse(conn, probeRequest(c, u, targetOf(u)))
-			dropped = err != nil && ctx.Err() == nil
-			return err
-		})
-		if dropped && (u.Scheme == "ws" || u.Scheme == "wss") { // Some WebSocket servers drop any request that is not a handshake.
-			return run(ctx, addr, expectOpen)
-		}
-		if dropped && hasHandover {
-			if silentErr := run(ctx, addr, expectOpen); silentErr == nil {
-				return upstream.DroppedProbe{Err: err}
-			}
-		}
+	defer conn.Close()
+	defer context.AfterFunc(ctx, func() { _ = conn.Close() })()
+	err = check(conn)
+	switch {
+	case err != nil && ctx.Err() != nil:
+		return upstream.ErrNoResponse
+	case errors.Is(err, io.EOF):
+		return io.ErrUnexpectedEOF
+	}
+	return err
+}
+
+// staysOpen is the active check that only connects.
+func (p prober) staysOpen(ctx context.Context, addr netip.AddrPort) error {
+	if err := p.run(ctx, addr, expectOpen); !errors.Is(err, upstream.ErrNoResponse) {
 		return err
 	}
+	return nil // The connection stayed open for a timeout that is shorter than dropTime.
+}
+
+func (p prober) check(ctx context.Context, addr netip.AddrPort) error {
+	c, u, o := p.service, p.uri, p.service.Upstream()
+	switch {
+	case u.IsGRPC():
+		return p.run(ctx, addr, func(conn net.Conn) error { return checkGRPC(ctx, conn, c, u, p.path.TLS != nil) })
+	case o.Probe != "":
+		return p.run(ctx, addr, func(conn net.Conn) error { return expectSuccess(conn, probeRequest(c, u, o.Probe), o) })
+	case c.Carrier(u).URI.Scheme == "udp":
+		return p.run(ctx, addr, func(net.Conn) error { return nil })
+	case o.HasActiveCheck():
+		return p.staysOpen(ctx, addr)
+	case u.Raw():
+		return p.run(ctx, addr, expectOpen)
+	}
+	dropped := false
+	err := p.run(ctx, addr, func(conn net.Conn) error {
+		err := expectResponse(conn, probeRequest(c, u, targetOf(u)))
+		dropped = err != nil && ctx.Err() == nil
+		return err
+	})
+	if dropped && (u.Scheme == "ws" || u.Scheme == "wss") { // Some WebSocket servers drop any request that is not a handshake.
+		return p.run(ctx, addr, expectOpen)
+	}
+	if dropped && c.HTTPProxy != nil && c.HTTPProxy.Handover != mode.NoHandover {
+		if silentErr := p.run(ctx, addr, expectOpen); silentErr == nil {
+			return upstream.DroppedProbe{Err: err}
+		}
+	}
+	return err
 }
 
 // ProbeTimeout returns the time for a health check of a backend of c. An active check has its own option. Any other
@@ -135,18 +157,37 @@ func targetOf(u conf.URI) string {
 // probeRequest returns a GET with the host and the scheme that the backend u sees in the requests of clients.
 // Frameworks refuse a host that they do not know, and redirect what seems to have come without TLS.
 func probeRequest(c *conf.Service, u conf.URI, target string) string {
-	host, forwarded := u.Authority(), ""
-	publicHost, secure := publicOrigin(c)
-	if c.SendsPublicHost(u) {
-		host = cmp.Or(publicHost, host)
-	}
+	headers := []conf.Header{{Name: "Host", Value: probeHost(c, u)}, {Name: "User-Agent", Value: http1.Agent}, {Name: "Accept", Value: "*/*"}}
 	if c.ConnectOptions.ClientRequest || c.HTTPProxy != nil && c.HTTPProxy.InjectsForwarded() {
-		forwarded = "X-Forwarded-Proto: " + session.Proto(secure) + "\r\n"
+		publicHost, secure := publicOrigin(c)
+		headers = append(headers, conf.Header{Name: "X-Forwarded-Proto", Value: session.Proto(secure)})
 		if publicHost != "" {
-			forwarded += "X-Forwarded-Host: " + publicHost + "\r\n"
+			headers = append(headers, conf.Header{Name: "X-Forwarded-Host", Value: publicHost})
 		}
 	}
-	return "GET " + target + " HTTP/1.1\r\nHost: " + host + "\r\nUser-Agent: " + http1.Agent + "\r\nAccept: */*\r\n" + forwarded + "Connection: close\r\n\r\n"
+	var request strings.Builder
+	request.WriteString("GET " + target + " HTTP/1.1\r\n")
+	for _, h := range withProbeHeaders(c, headers) {
+		request.WriteString(h.Name + ": " + h.Value + "\r\n")
+	}
+	return request.String() + "Connection: close\r\n\r\n"
+}
+
+// probeHost returns the Host header that the backend u gets from clients.
+func probeHost(c *conf.Service, u conf.URI) string {
+	if host, _ := publicOrigin(c); host != "" && c.SendsPublicHost(u) {
+		return host
+	}
+	return u.Authority()
+}
+
+// withProbeHeaders returns the headers of a health check: those of kz:connect.probe.header, and the defaults that they
+// do not replace.
+func withProbeHeaders(c *conf.Service, defaults []conf.Header) []conf.Header {
+	own := c.Upstream().Check.Headers
+	return append(slices.DeleteFunc(defaults, func(d conf.Header) bool {
+		return slices.ContainsFunc(own, func(h conf.Header) bool { return strings.EqualFold(h.Name, d.Name) })
+	}), own...)
 }
 
 // publicOrigin returns the Host header that clients of c send, "" if the service accepts any, and whether they use TLS.
