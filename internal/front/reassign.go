@@ -46,6 +46,9 @@ func (x *exchange) followReloads() (open bool) {
 // them, while an ordinary request finishes under the old configuration.
 func (rc *requestContext) Reassign(r *session.Route, holder session.ClaimHolder) {
 	if !rc.IsUpgraded() {
+		if holder != nil {
+			holder.MigrateRequest(rc.handler)
+		}
 		return
 	}
 	// Pass Unframed, because a rate limiter that is added in mid-stream cannot find the message boundaries.

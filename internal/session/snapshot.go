@@ -301,4 +301,6 @@ type ClaimHolder interface {
 	RestoreClaim(p Placement, peer netip.AddrPort) Claim
 	// MigrateClaim moves a connection's share of backend load to this service after a reload.
 	MigrateClaim(Claim)
+	// MigrateRequest does the same for the handler of a request in flight, which finishes under its old service.
+	MigrateRequest(handler any)
 }

@@ -36,22 +36,21 @@ func (l *Lease) Acquire() error {
 // AcquireContext is like Acquire, but blocks until an endpoint is free, the deadline passes or ctx is done.
 func (l *Lease) AcquireContext(ctx context.Context, deadline time.Time) error {
 	err := l.Acquire()
-	if !errors.Is(err, ErrBusy) {
-		return err
-	}
-	w, ready := l.Admission().newWaiter(deadline), make(chan struct{})
-	w.notify = func() { close(ready) }
-	l.pool.queue.enqueue(w)
-	select {
-	case <-ready:
-	case <-ctx.Done():
-		if l.pool.queue.cancel(w) {
-			return ctx.Err()
+	for errors.Is(err, ErrBusy) { // a wait ends with this error if a reload has moved the client to another queue
+		w, ready := l.Admission().newWaiter(deadline), make(chan struct{})
+		w.notify = func() { close(ready) }
+		l.pool.queue.enqueue(w)
+		select {
+		case <-ready:
+		case <-ctx.Done():
+			if l.pool.queue.cancel(w) {
+				return ctx.Err()
+			}
+			<-ready
 		}
-		<-ready
+		*l, err = w.lease, w.err
 	}
-	*l = w.lease
-	return w.err
+	return err
 }
 
 // AcquireAvoiding is like Acquire, but picks e only if there is no other endpoint. It is for resending a request that

@@ -42,9 +42,8 @@ type Backend struct {
 	*BackendState     // if nil, [New] finds the state by the backend's URI
 	Index         int // the position in [Pool.Backends]; set by [New]
 
-	pool    *Pool // nil for the source of a broadcast service that connects to the gateway instead of being dialed
-	weight  float64
-	viewURI string // the backend's URI in the internal WebSocket proxy that shares the pool; "" without such a proxy
+	pool   *Pool // nil for the source of a broadcast service that connects to the gateway instead of being dialed
+	weight float64
 }
 
 // A BackendState is the part of a backend that outlasts reloads. It identifies the backend across configurations.

@@ -124,7 +124,9 @@ func (q *waitQueue) serveNext(c *cursor, room *pacing.Pacer) *waiter {
 		if w.lease.Admission().isPaced() && !w.mayDialAt(time.Now()) {
 			continue
 		}
-		w.lease.followReload()
+		if q.removeIfMoved(w) {
+			return w
+		}
 		w.lease.retry.awaitedPacer, w.lease.retry.throttledAt = nil, nil
 		w.err = w.lease.takeSlot()
 		switch lane := q.laneOf(&w.lease); {
@@ -153,7 +155,7 @@ func (q *waitQueue) mayServeOthers(blocked *waiter) bool {
 	p := blocked.lease.pool
 	isRelaying := p.isRelayEngaged() && p.relays.since.Load() != nil
 	switch {
-	case !p.IsActive(), isRelaying && p.hasStickyClients(), isRelaying && p.hasView(): // later waiters may need other endpoints
+	case !p.IsActive(), isRelaying && p.hasStickyClients(), isRelaying && p.isShared: // later waiters may need other endpoints
 		return true
 	case blocked.lease.retry.isOnHold: // every endpoint refuses connections, unless the client waits for its own
 		return blocked.lease.retry.throttledAt != nil

@@ -1,7 +1,9 @@
 // Package upstream balances the clients of a service over its backends and checks their health.
 //
-// A [Pool] has one [Backend] for each <connect> of the service, and one [Endpoint] for each address that the name of a
-// backend resolves to. A client holds a [Lease] on an endpoint for as long as it uses it, and its [Admission] decides
+// A [Pool] has one [Backend] for each <connect> of a service or a <kz:pool>, and one [Endpoint] for each address that
+// the name of a backend resolves to. Each service uses its pool through a [View].
+//
+// A client holds a [Lease] on an endpoint for as long as it uses it, and its [Admission] decides
 // when it may dial. An [Attempt] acquires the lease and connects the client, for every kind of service:
 //
 //	Start ─▶ Acquire ─▶ Caller.Dial ─▶ Lease.Connected
@@ -12,8 +14,8 @@
 // checks, only a probe brings it up, and an endpoint that joins a pool is untested until its first probe. Clients avoid
 // endpoints that are untested or down, and try them only when no other is left.
 //
-// A pool is configuration. Health, statistics, lease counts and the wait queue are in the service's [State], which the
-// pools of all its configurations share, so a reload copies nothing:
+// A pool is configuration. Health, statistics, lease counts and the wait queue are in its [State], which the
+// pools of all configurations share, so a reload copies nothing:
 //
 //	next := upstream.New(backends, upstream.Options{State: state}, log) // changes nothing yet
 //	next.Activate()
@@ -35,7 +37,7 @@
 //	policy.go      which endpoint a client gets
 //	sticky.go      how a client is recognized, for sticky sessions
 //	limits.go      when an endpoint is full
-//	view.go        how the WebSockets of an http.proxy share its pool
+//	view.go        how services share a pool, and move to another
 //	queue.go       clients that wait for a free endpoint; waiter.go: one of them
 //	dispatch.go    how they are served; lane.go: how requests and WebSockets take turns
 //	stall.go       how the queue reacts to clients that time out

@@ -36,7 +36,7 @@ func largePool(t testing.TB, backends, addresses int, o Options) *Pool {
 
 // choiceFor returns the choice that the next Acquire of l would begin.
 func choiceFor(l *Lease) picker {
-	c := picker{pool: l.pool, from: l.pool.current(), lease: *l, policy: l.pool.o.Policy}
+	c := picker{pool: l.pool.Pool, from: l.pool.current(), lease: *l, policy: l.pool.o.Policy}
 	if c.policy == Hash && l.newSession {
 		c.policy = LeastConnections
 	}
@@ -91,7 +91,7 @@ func compareChoices(t *testing.T, policy Policy, rng *rand.Rand) {
 		case n < 60:
 			time.Sleep(time.Duration(rng.IntN(900)) * time.Millisecond)
 		case n < 70 && l.pool != nil:
-			l.Migrate(p)
+			l.Migrate(&p.own)
 		default:
 			l.Release()
 			*l = p.NewLease(Request{Key: rng.Uint64(), Pin: e.id * rng.Uint64N(2), NewSession: n%3 == 0, HealthyOnly: n%5 == 0})

@@ -9,8 +9,9 @@ import (
 // A lane is the part of a [waitQueue] for one kind of client, sorted by deadline. The lanes are served in turn, so that
 // an HTTP request does not wait behind a storm of WebSocket handshakes. Callers of its methods must hold waitQueue.mu.
 type lane struct {
-	waiters list.List // of *waiter
-	framed  int       // the number of waiters that come from a proxy service rather than an http.proxy
+	waiters     list.List // of *waiter
+	framed      int       // the number of waiters that come from a proxy service rather than an http.proxy
+	healthyOnly int       // the number of waiters that take no endpoint that is down
 }
 
 const (
@@ -57,16 +58,21 @@ func (n *lane) insert(w *waiter) {
 		}
 	}
 	w.lane = n
-	if w.lease.framed {
-		n.framed++
-	}
+	n.count(w, 1)
 }
 
 func (n *lane) remove(w *waiter) {
 	n.waiters.Remove(w.element)
 	w.element = nil
+	n.count(w, -1)
+}
+
+func (n *lane) count(w *waiter, delta int) {
 	if w.lease.framed {
-		n.framed--
+		n.framed += delta
+	}
+	if w.lease.healthyOnly {
+		n.healthyOnly += delta
 	}
 }
 
@@ -81,8 +87,11 @@ func (n *lane) delay() time.Duration {
 	return 0
 }
 
-// isMixed reports whether the lane has clients of both a proxy service (Request.Framed) and an http.proxy.
-func (n *lane) isMixed() bool { return n.framed > 0 && n.framed < n.waiters.Len() }
+// isMixed reports whether the lane has clients that differ in Request.Framed or Request.HealthyOnly.
+func (n *lane) isMixed() bool {
+	all := n.waiters.Len()
+	return n.framed > 0 && n.framed < all || n.healthyOnly > 0 && n.healthyOnly < all
+}
 
 func waiterAt(e *list.Element) *waiter {
 	if e == nil {

@@ -10,7 +10,7 @@ import (
 // of these it holds. Its [Admission] decides when the client may proceed. A lease belongs to one goroutine or event
 // loop, and may be moved in memory unless it is waiting.
 type Lease struct {
-	pool     *Pool
+	pool     *View       // the pool, as the client's service uses it
 	endpoint *Endpoint   // the endpoint that was acquired last
 	retry    *retryState // nil until an attempt fails, or the client waits or sends a handshake
 
@@ -27,9 +27,12 @@ type Lease struct {
 
 // NewLease returns a lease for a client with the routing parameters r. It has no endpoint until [Lease.Acquire] picks
 // one.
-func (p *Pool) NewLease(r Request) Lease {
-	return Lease{pool: p, key: r.Key, pin: r.Pin, newSession: r.NewSession, onBackup: r.OnBackup, healthyOnly: r.HealthyOnly, framed: r.Framed}
+func (v *View) NewLease(r Request) Lease {
+	return Lease{pool: v, key: r.Key, pin: r.Pin, newSession: r.NewSession, onBackup: r.OnBackup, healthyOnly: r.HealthyOnly, framed: r.Framed}
 }
+
+// NewLease is [View.NewLease] for the pool's own view.
+func (p *Pool) NewLease(r Request) Lease { return p.own.NewLease(r) }
 
 // Request returns the client's routing parameters, such as its hash key and the endpoint of its sticky session.
 func (l *Lease) Request() Request {
@@ -60,7 +63,7 @@ func (l *Lease) Connected(elapsed time.Duration) {
 // Restore attaches the lease to a connection that has survived a binary upgrade, and counts it at the address addr of
 // the backend uri. It ignores health and limits.
 func (l *Lease) Restore(uri string, addr netip.AddrPort) {
-	l.restoreAt(l.pool.lookupInherited(uri, addr))
+	l.restoreAt(l.pool.lookupInherited(l.pool.poolURI(uri), addr))
 }
 
 func (l *Lease) restoreAt(e *Endpoint) {
@@ -108,7 +111,8 @@ func (l *Lease) Idle() {
 }
 
 // Detach resets a connected lease, and returns a function to call when its connection closes. Unlike the lease, that
-// function does not keep the pool in memory after a reload. The lease must not belong to a [View].
+// function does not keep the pool in memory after a reload. The lease must not belong to a view that
+// counts apart.
 func (l *Lease) Detach() (ended func()) {
 	l.Idle()
 	address, backend := l.endpoint.stats, l.Backend().Stats

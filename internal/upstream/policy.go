@@ -224,7 +224,7 @@ func (c *picker) rank(e *Endpoint, isDown bool) candidate {
 		if policy == LeastConnections { // clients that pacing has queued for e count as its connections
 			r.score += float64(e.waiters.Load()) / r.weight
 		}
-		if policy == LeastConnections && e.streakOf(l).isSkipped(l.pool) {
+		if policy == LeastConnections && e.streakOf(l).isSkipped(l.pool.Pool) {
 			r.score += failingPenalty
 		}
 	}

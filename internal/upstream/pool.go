@@ -49,9 +49,6 @@ type Options struct {
 	// OnAvailability, if set, is called when the last endpoint has gone down and when the first has come up again. It
 	// is also called at the start if none is up. It runs on the health checker's goroutine.
 	OnAvailability func(up bool)
-	// OnLimit, if set, is called when a client times out or disconnects while it is queued at a configured limit.
-	// isMaximum is true for the limit Maximum, and false for Rate. OnLimit runs on any goroutine, and must not block.
-	OnLimit func(isMaximum bool)
 
 	Shared
 	Resolver *resolver.Resolver // notified of failing endpoints, so that it repeats their DNS lookup; may be nil
@@ -59,9 +56,10 @@ type Options struct {
 	// DNSRetention is how long an address is remembered after DNS answers have stopped listing it. 0 means
 	// [MaxDNSRetention], which is also the upper limit.
 	DNSRetention time.Duration
-	State        *State   // the state shared with the service's earlier pools; nil creates a new one
-	Accepts      []string // the service's accept URIs; after a reload, waiting clients move to the new pool only if it has them all
-	Owner        any      // the service that dials the backends; see Lease.Owner
+	// State is shared with the pool's earlier configurations. With nil, it is that of the service's own pool in
+	// ViewOptions.ViewState, or else new.
+	State       *State
+	ViewOptions // of the service whose own backends these are
 }
 
 // Shared is what all pools of a gateway know about backend addresses. Each field may be nil.
@@ -72,15 +70,15 @@ type Shared struct {
 	Watches *outage.Watches
 }
 
-// A Pool holds the backends of one service in one configuration. Its methods are safe for any goroutine, and only Stop
-// blocks.
+// A Pool holds the backends of one or more services in one configuration. Its methods are safe for any goroutine, and
+// only Stop blocks.
 type Pool struct {
 	*State
 	o         Options
-	view      View // the internal WebSocket proxy that shares the pool; zero if there is none
+	own       View // the view of the service whose own backends these are, and of callers that are no service
 	log       *slog.Logger
 	backends  []*Backend
-	byURI     map[string]*Backend // the backends by URI, including their URIs in p.view; nil for a single backend
+	byURI     map[string]*Backend // the backends by URI; nil for a single backend
 	created   time.Time
 	peers     Peers       // the cluster members that can relay connections to the backends, or nil
 	monitored atomic.Bool // endpoints are probed even while the service has no clients
@@ -89,6 +87,11 @@ type Pool struct {
 
 	connectTimeout time.Duration // how long a client waits for a connect
 	isReviewing    atomic.Bool   // a reload is still checking whether this configuration admits the waiting clients
+
+	// Only the goroutine that builds or activates a configuration writes these.
+	isShared     bool         // the pool has views besides its own
+	isFresh      bool         // its State is new, and has inherited no health from another pool
+	formerQueues []*waitQueue // where clients of its services may still wait, until EndReview
 
 	resolved      atomic.Pointer[resolution]
 	resolvedUntil atomic.Int64 // when the cached endpoint list expires, in nanoseconds since the pool's creation
@@ -104,15 +107,19 @@ func New(backends []*Backend, o Options, log *slog.Logger) *Pool {
 		o.Watches = new(outage.Watches)
 	}
 	if o.State == nil {
-		o.State = NewState()
+		o.State = o.ViewState.ownState()
 	}
+	o.ViewState = cmp.Or(o.ViewState, &o.State.view)
 	p := &Pool{State: o.State, o: o, log: log, backends: backends, created: time.Now()}
+	p.own = View{Pool: p, service: o.ViewOptions}
 	if len(backends) > 1 {
 		p.byURI = make(map[string]*Backend)
 	}
 	for i, b := range backends {
 		b.pool, b.Index, b.weight = p, i, 1
-		p.indexBackend(b.URI, b)
+		if p.byURI != nil && p.byURI[b.URI] == nil {
+			p.byURI[b.URI] = b
+		}
 		if o.Redials > 0 && b.Probe != nil {
 			b.Probe = withRedials(b.Probe, o.Redials)
 		}
@@ -125,8 +132,10 @@ func New(backends []*Backend, o Options, log *slog.Logger) *Pool {
 	}
 	p.resolved.Store(&resolution{byBackend: make([]backendEndpoints, len(backends))})
 	if p.active.Load() == nil {
+		p.isFresh = true
 		p.activate()
 	}
+	o.ViewState.current.CompareAndSwap(nil, &p.own)
 	return p
 }
 
@@ -157,23 +166,12 @@ func (p *Pool) backendsNotIn(other *Pool) []*Backend {
 	return slices.DeleteFunc(slices.Clone(p.backends), func(b *Backend) bool { return shared[b.BackendState] })
 }
 
-// backendAt returns the backend with the given URI, or nil. It also accepts the URIs of the internal WebSocket proxy
-// that may share the pool.
+// backendAt returns the backend with the given URI, or nil.
 func (p *Pool) backendAt(uri string) *Backend {
-	if len(p.backends) != 1 {
-		return p.byURI[uri]
+	if len(p.backends) == 1 && p.backends[0].URI == uri {
+		return p.backends[0]
 	}
-	switch b := p.backends[0]; {
-	case b.URI == uri, p.hasView() && b.viewURI == uri:
-		return b
-	}
-	return nil
-}
-
-func (p *Pool) indexBackend(uri string, b *Backend) {
-	if p.byURI != nil && p.byURI[uri] == nil {
-		p.byURI[uri] = b
-	}
+	return p.byURI[uri]
 }
 
 // Backends returns the backends in the order of the configuration.

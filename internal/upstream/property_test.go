@@ -131,7 +131,7 @@ func (w *world) reload() {
 	w.Activate()
 	for _, c := range w.clients {
 		if c.state == connected {
-			c.lease.Migrate(w.Pool)
+			c.lease.Migrate(&w.own)
 		}
 	}
 	old.Stop()

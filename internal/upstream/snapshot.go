@@ -111,8 +111,14 @@ func (p *Pool) restoreHandshakes(list []EndpointHandshakes) {
 }
 
 // RestoreAvailability sets whether all backends were down before a binary upgrade, so that they need no probe at
-// startup. It must be called before Start.
-func (p *Pool) RestoreAvailability(unavailable bool) {
+// startup. It does nothing if the pool has a backend that is not among the saved ones. It must be called before Start.
+func (p *Pool) RestoreAvailability(unavailable bool, saved []outage.KeptBackEnd) {
+	isNew := func(b *Backend) bool {
+		return !slices.ContainsFunc(saved, func(k outage.KeptBackEnd) bool { return k.URI == b.URI })
+	}
+	if slices.ContainsFunc(p.backends, isNew) {
+		return
+	}
 	h, endpoints := &p.health, p.Endpoints()
 	h.mu.Lock()
 	defer h.mu.Unlock()

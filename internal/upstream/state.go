@@ -10,11 +10,12 @@ import (
 	"github.com/kzfast/kzfast/internal/pacing"
 )
 
-// A State holds the runtime state of one service's backends: their health, statistics and leases, and the clients that
+// A State holds the runtime state of a pool's backends: their health, statistics and leases, and the clients that
 // wait for them. It outlasts reloads. Each configuration has its own [Pool] that shares the State, and one of these
 // pools is active.
 type State struct {
 	active atomic.Pointer[Pool]
+	view   ViewState // links the own views of pools that have no ViewOptions.ViewState
 
 	queue          waitQueue
 	health         healthChecker
@@ -57,6 +58,7 @@ func (p *Pool) Activate() {
 		b.SetLogger(p.log) // the logger carries the service's name, which may have changed
 	}
 	p.activate()
+	p.own.takeOver()
 }
 
 func (p *Pool) activate() {
@@ -84,20 +86,19 @@ func (p *Pool) activate() {
 		p.health.shortenIntervals()
 	}
 	p.health.retest(time.Now()) // probe now, since the reload may have corrected the health check
-	p.queue.dispatch()
 }
 
 // IsActive reports whether p is the pool of the service's current configuration.
 func (p *Pool) IsActive() bool { return p.active.Load() == p }
 
-// replaces reports whether p serves all accept URIs of old. If not, some clients of old belong to another service now,
-// and must not reach the backends of p.
-func (p *Pool) replaces(old *Pool) bool {
-	isLost := func(accept string) bool { return !slices.Contains(p.o.Accepts, accept) }
-	if len(old.o.Accepts) == 0 {
+// replaces reports whether v serves all accept URIs of old. If not, some clients of old belong to another service now,
+// and must not reach the backends of v.
+func (v *View) replaces(old *View) bool {
+	isLost := func(accept string) bool { return !slices.Contains(v.service.Accepts, accept) }
+	if len(old.service.Accepts) == 0 {
 		return false
 	}
-	return slices.Equal(p.o.Accepts, old.o.Accepts) || !slices.ContainsFunc(old.o.Accepts, isLost)
+	return slices.Equal(v.service.Accepts, old.service.Accepts) || !slices.ContainsFunc(old.service.Accepts, isLost)
 }
 
 // AwaitReview keeps the clients that were queued before a reload waiting until [Pool.EndReview], while the reload
@@ -109,29 +110,29 @@ func (p *Pool) AwaitReview() { p.isReviewing.Store(true) }
 // configuration.
 func (p *Pool) EndReview() {
 	p.isReviewing.Store(false)
-	p.queue.dispatch()
+	for _, q := range p.formerQueues {
+		q.releaseMoved()
+	}
+	p.formerQueues = nil
+	p.ReleaseQueue()
 }
 
-// nextPool returns the pool that l should use after a configuration reload: the newest pool if it can serve this
-// client, and otherwise l's present pool.
-func (l *Lease) nextPool() *Pool {
+// nextPool returns the view that l should use after a configuration reload: the newest one of its service if that can
+// serve this client, and otherwise l's present view.
+func (l *Lease) nextPool() *View {
 	if l.retry != nil && l.retry.bound != nil { // the endpoint that Lease.Bind has fixed belongs to this pool
 		return l.pool
 	}
-	active := l.pool.active.Load()
-	if active == l.pool || !active.replaces(l.pool) {
-		return l.pool
-	}
-	if !l.isInView() || active.hasView() {
-		return active
+	if next := l.pool.service.ViewState.current.Load(); next != l.pool && next.replaces(l.pool) {
+		return next
 	}
 	return l.pool
 }
 
 // awaitsReview reports whether w has to wait until a reload has checked that the new configuration still admits it.
 func (w *waiter) awaitsReview() bool {
-	l := &w.lease
-	return l.pool.active.Load().isReviewing.Load() && l.nextPool() != l.pool
+	next := w.lease.nextPool()
+	return next != w.lease.pool && next.isReviewing.Load()
 }
 
 // followReload moves a lease without a slot or connection to the pool of the latest configuration. It reports false if
@@ -145,10 +146,40 @@ func (l *Lease) followReload() bool {
 	return true
 }
 
+// releaseMoved ends the waits of the clients whose service has moved to a pool with another queue.
+func (q *waitQueue) releaseMoved() {
+	var moved []*waiter
+	q.mu.Lock()
+	for w := range q.all() {
+		if q.removeIfMoved(w) {
+			moved = append(moved, w)
+		}
+	}
+	q.mu.Unlock()
+	for _, w := range moved {
+		w.notify()
+	}
+}
+
+// removeIfMoved moves w to the pool of the latest configuration. If that pool has another queue, the wait ends with
+// [ErrBusy], so that the client joins that queue with its deadline. The caller must hold q.mu, and notify w if the
+// result is true.
+func (q *waitQueue) removeIfMoved(w *waiter) bool {
+	if w.lease.followReload(); w.lease.pool.State == q.state {
+		return false
+	}
+	w.err = ErrBusy
+	q.remove(w)
+	return true
+}
+
+// SharesState reports whether l counts in the same [State] as the leases of v.
+func (v *View) SharesState(l *Lease) bool { return l.pool.State == v.State }
+
 // Migrate moves the lease to p, with its slot and its connection. A waiting client keeps its position if p shares the
 // wait queue. Otherwise it leaves the queue, so that [Admission.IsWaiting] is false, and keeps its deadline for the
 // next wait. The lease must not be in the middle of a connection attempt.
-func (l *Lease) Migrate(p *Pool) {
+func (l *Lease) Migrate(p *View) {
 	if l.Admission().IsWaiting() && !l.pool.queue.migrate(l.retry.waiter, p) {
 		l.Release()
 	}
@@ -158,10 +189,14 @@ func (l *Lease) Migrate(p *Pool) {
 	if l.endpoint == nil {
 		return
 	}
+	uri := from.Backend().URI
+	if p.backendAt(uri) == nil { // the service has moved into a pool, or out of one
+		uri = from.URI()
+	}
 	if e := from.endpoint; e.IsRelayed() {
-		l.endpoint = &Endpoint{Backend: p.Lookup(from.URI(), netip.AddrPort{}).Backend, Addr: e.Addr, endpointState: e.endpointState}
+		l.endpoint = &Endpoint{Backend: p.Lookup(uri, netip.AddrPort{}).Backend, Addr: e.Addr, endpointState: e.endpointState}
 	} else {
-		l.endpoint = p.Lookup(from.URI(), e.Addr)
+		l.endpoint = p.Lookup(uri, e.Addr)
 	}
 	hasMoved := l.endpoint.endpointState != from.endpoint.endpointState || l.Backend().BackendState != from.Backend().BackendState
 	if l.hasConn && hasMoved {
@@ -180,7 +215,7 @@ func (l *Lease) Migrate(p *Pool) {
 
 // migrate moves the queued client w to the pool p. It reports false if w has already left the queue, or p has another
 // queue.
-func (q *waitQueue) migrate(w *waiter, p *Pool) bool {
+func (q *waitQueue) migrate(w *waiter, p *View) bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	if w.element == nil || p.State != q.state {

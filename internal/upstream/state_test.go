@@ -91,8 +91,8 @@ func TestNoClientFollowsAReloadBeforeItsReview(t *testing.T) {
 	next := newRig(t, 5, Options{Accepts: accepts, Maximum: 1, State: r.State})
 	next.AwaitReview()
 	next.Activate()
-	leases[0].Migrate(next.Pool)
-	leases[2].Migrate(next.Pool)
+	leases[0].Migrate(&next.own)
+	leases[2].Migrate(&next.own)
 	next.queue.dispatch()
 	if lp.Settle(); !slices.Equal(served, []int{0}) {
 		t.Errorf("during the review, %v are served", served)
@@ -131,7 +131,7 @@ func TestWaiterOfAnAcceptThatWasSplitOffKeepsItsPool(t *testing.T) {
 	wait(r.Pool)
 	migrated := wait(r.Pool)
 	next := r.reload(t, 2, Options{Accepts: accepts[:1], Maximum: 1, Owner: "new"})
-	if migrated.Migrate(next.Pool); !migrated.Admission().IsWaiting() {
+	if migrated.Migrate(&next.own); !migrated.Admission().IsWaiting() {
 		t.Error("a lease has lost its place in the same queue")
 	}
 	next.queue.dispatch()
@@ -145,8 +145,8 @@ func TestWaiterOfAnAcceptThatWasSplitOffKeepsItsPool(t *testing.T) {
 func TestMigratedLeaseCountsInOnePlace(t *testing.T) {
 	from, to := newRig(t, 2, Options{Policy: RoundRobin}), newRig(t, 1, Options{})
 	first, second := from.connect(Request{}), from.connect(Request{})
-	first.Migrate(to.Pool)
-	second.Migrate(to.Pool) // which lacks its backend
+	first.Migrate(&to.own)
+	second.Migrate(&to.own) // which lacks its backend
 	count := func(r *rig, i int) [2]int {
 		return [2]int{r.Endpoints()[i].Leases(), int(r.Backends()[i].Summary().Connections)}
 	}
@@ -154,7 +154,7 @@ func TestMigratedLeaseCountsInOnePlace(t *testing.T) {
 		t.Errorf("leases and connections: %v and %v stay, %v have moved", count(from, 0), count(from, 1), count(to, 0))
 	}
 	to = to.reload(t, 2, Options{})
-	if second.Migrate(to.Pool); count(to, 1) != [2]int{1, 1} {
+	if second.Migrate(&to.own); count(to, 1) != [2]int{1, 1} {
 		t.Errorf("the backend that has returned counts %v", count(to, 1))
 	}
 	first.Release()

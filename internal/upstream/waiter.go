@@ -51,15 +51,15 @@ func (w *waiter) mayDialAt(now time.Time) bool {
 	return !now.Before(w.notBefore) && runclock.Until(w.deadline()) > 0
 }
 
-// reportLimit calls Options.OnLimit if w was queued at a configured limit. It is called when w leaves the queue without
+// reportLimit calls ViewOptions.OnLimit if w was queued at a configured limit. It is called when w leaves the queue without
 // an endpoint.
 func (w *waiter) reportLimit() {
 	l := &w.lease
 	o, a := &l.pool.o, l.Admission()
-	if o.OnLimit == nil || o.Maximum == 0 && o.Rate == 0 || a.isPaced() || a.isHeldBack() || !a.IsHeldByLimit() {
+	if l.pool.service.OnLimit == nil || o.Maximum == 0 && o.Rate == 0 || a.isPaced() || a.isHeldBack() || !a.IsHeldByLimit() {
 		return
 	}
-	o.OnLimit(slices.ContainsFunc(l.pool.Endpoints(), func(e *Endpoint) bool {
+	l.pool.service.OnLimit(slices.ContainsFunc(l.pool.Endpoints(), func(e *Endpoint) bool {
 		return !e.isDown() && l.isAtMaximum(slots(e.leases.Load()))
 	}))
 }

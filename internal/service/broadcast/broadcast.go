@@ -54,7 +54,7 @@ type Service struct {
 	o         Options
 	sources   []source
 	backends  []*upstream.Backend // of all sources
-	pool      *upstream.Pool      // of those that are dialed; nil without any
+	pool      *upstream.View      // of those that are dialed; nil without any
 	listeners []*listener         // unlike sources, a reload does not change them
 	index     *feedIndex          // nil when nobody comes back to its place
 }
@@ -154,10 +154,10 @@ func (s *Service) BackEnds() []*upstream.Backend { return s.backends }
 // Pool returns the pool of the back ends; nil if any of them sends datagrams, and so needs no connection.
 // Safe for any goroutine.
 func (s *Service) Pool() *upstream.Pool {
-	if len(s.listeners) > 0 {
+	if len(s.listeners) > 0 || s.pool == nil {
 		return nil
 	}
-	return s.pool
+	return s.pool.Pool
 }
 
 // HasFeed reports whether any source may deliver messages. A source of datagrams that is merely silent counts.

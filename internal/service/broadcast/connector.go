@@ -50,7 +50,7 @@ func newConnector(s *Service, list []BackEnd) *connector {
 		// Backends have no health checks here, so each round of connection attempts starts with the first backend.
 		backends = append(backends, s.follow(b))
 	}
-	s.pool = upstream.New(backends, upstream.Options{}, s.o.Logger)
+	s.pool = upstream.Open(backends, upstream.Options{}, s.o.Logger)
 	c.lease = s.pool.NewLease(upstream.Request{})
 	return c
 }

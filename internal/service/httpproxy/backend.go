@@ -36,20 +36,21 @@ func newBackend(o *Options, t Target, b *upstream.Backend) *backend {
 	return &backend{t, newRewriter(o, t.Connect), b, []byte(t.Connect.Host)}
 }
 
-// addBackends creates the backends of o and their pool.
+// addBackends creates the backends of o, and opens their pool.
 func (h *Handler) addBackends(o *Options) {
 	var list []*upstream.Backend
 	for _, t := range o.Targets {
-		b := &upstream.Backend{URI: t.Connect.String(), Addrs: t.Addrs, Probe: t.Probe, HTTP: true}
-		list = append(list, b)
-		h.backends = append(h.backends, *newBackend(o, t, b))
+		list = append(list, &upstream.Backend{URI: t.Connect.String(), Addrs: t.Addrs, Probe: t.Probe, HTTP: true})
 	}
 	o.Upstream.Owner = h
-	h.upstreams = upstream.New(list, o.Upstream, o.Logger)
+	h.upstreams = upstream.Open(list, o.Upstream, o.Logger)
+	for i, b := range h.upstreams.Backends() {
+		h.backends = append(h.backends, *newBackend(o, o.Targets[i], b))
+	}
 }
 
 // Pool returns the pool of the backends. Safe for any goroutine.
-func (h *Handler) Pool() *upstream.Pool { return h.upstreams }
+func (h *Handler) Pool() *upstream.Pool { return h.upstreams.Pool }
 
 // newLease returns a lease for the request. No backend has been selected for it yet.
 func (s *acceptHandler) newLease(v loophttp.Requester, isSubrequest bool) upstream.Lease {

@@ -150,7 +150,7 @@ type Handler struct {
 	idleBudget *transport.IdleBudget // idleBudget enforces Options.KeepAliveConnections. It is nil if that is 0.
 	backends   []backend             // backends is indexed like Options.Targets.
 	accepts    []*acceptHandler      // There is one for each accept URI.
-	upstreams  *upstream.Pool
+	upstreams  *upstream.View
 	logs       throttle.Throttle
 }
 

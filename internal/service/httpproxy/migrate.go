@@ -11,7 +11,7 @@ import (
 	"github.com/kzfast/kzfast/internal/upstream"
 )
 
-// Activate makes h the current handler after a reload, in place of the previous one with the same [upstream.State].
+// Activate makes h the current handler after a reload, in place of the previous one with the same [upstream.ViewState].
 func (h *Handler) Activate() { h.upstreams.Activate() }
 
 // IsWaiting implements [loophttp.RequestHandler].
@@ -60,6 +60,14 @@ func (h *Handler) RestoreClaim(p session.Placement, peer netip.AddrPort) session
 func (h *Handler) MigrateClaim(claim session.Claim) {
 	if t, ok := claim.(*upgradeClaim); ok {
 		t.lease.Migrate(h.upstreams)
+	}
+}
+
+// MigrateRequest implements [session.ClaimHolder]. A request keeps its rules, and its lease too unless the service has
+// another pool now, whose limits and drains must see it.
+func (h *Handler) MigrateRequest(handler any) {
+	if c, ok := handler.(requestHandler); ok && c.connected && !h.upstreams.SharesState(&c.lease) {
+		c.lease.Migrate(h.upstreams)
 	}
 }
 

@@ -50,7 +50,7 @@ type clientRequest struct {
 func (s *Service) clientRequestOf(client netip.AddrPort, r *session.Request) (q *clientRequest) {
 	if r.Fields != nil && s.o.Forwarding.Client {
 		q = s.o.Forwarding.requestOf(r)
-		if !s.ownsPool() {
+		if s.o.HTTPProxy != nil {
 			q.fields = s.httpProxyFields(r)
 		} else {
 			q.fields = s.o.Forwarding.fieldsOf(r)

@@ -35,7 +35,7 @@ func (p *pair) isConnected() bool { return p.state == stateConnected }
 // of the client's address.
 func (s *Service) requestOf(client netip.Addr, req *session.Request) (r upstream.Request) {
 	r = s.upstreams.RequestOf(client, req)
-	r.NewSession = r.NewSession && (!s.ownsPool() || s.o.Upstream.Sticky.IsSetIn101)
+	r.NewSession = r.NewSession && (s.o.HTTPProxy != nil || s.o.Upstream.Sticky.IsSetIn101)
 	r.Framed = true
 	return r
 }

@@ -52,7 +52,7 @@ func (s *Service) ForwardHandshake(w *session.Worker, r *session.Request, respon
 	if !r.WaitingSince.IsZero() {
 		q.since -= max(time.Since(r.WaitingSince), 0)
 	}
-	if !s.ownsPool() {
+	if s.o.HTTPProxy != nil {
 		q.rewrite = s.o.HTTPProxy.ResponseRewriter(w, r)
 	}
 	p := &pair{s: s, w: w, deflate: r.Deflate, handshake: q}
@@ -126,7 +126,7 @@ func (p *pair) cancelHandshake() {
 	switch {
 	case p.client != nil:
 	case p.backend != nil:
-		if p.state == stateDialing && !p.s.ownsPool() {
+		if p.state == stateDialing && p.lease.Backend().HTTP {
 			p.lease.Endpoint().Abandoned(clock() - p.began)
 		}
 		p.abandonDial()
@@ -269,7 +269,7 @@ func (p *pair) onRejected() {
 	status := p.handshake.response.Status
 	p.countResponse(status)
 	p.lease.Connected(clock() - p.began)
-	if p.s.ownsPool() {
+	if !p.lease.Backend().HTTP {
 		p.lease.Endpoint().HandshakeRejected(status)
 	}
 	if p.mayResend() && p.lease.RetryElsewhere(status) {

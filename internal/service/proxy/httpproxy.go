@@ -16,7 +16,7 @@ import (
 )
 
 // An HTTPProxy is an HTTP reverse proxy (http.proxy) that delegates its WebSocket upgrades to a [Service]. Both share
-// one backend pool, which the HTTP proxy starts, stops and activates.
+// one backend pool.
 type HTTPProxy interface {
 	Pool() *upstream.Pool
 	// RequestFields returns the header fields that the HTTP proxy would send to a backend for the handshake r.
@@ -25,38 +25,35 @@ type HTTPProxy interface {
 	ResponseRewriter(w *session.Worker, r *session.Request) func(*upstream.Lease, *http1.Response) []http1.Field
 }
 
-// openPool returns a new upstream pool for the targets. If s shares the pool of an HTTP proxy, it registers with that
-// pool and returns it instead.
-func (s *Service) openPool() *upstream.Pool {
-	if s.ownsPool() {
-		var backends []*upstream.Backend
-		for _, t := range s.o.Targets {
-			backends = append(backends, &upstream.Backend{
-				URI: t.URI, Addrs: t.Addrs, Probe: t.Probe,
-				Datagrams: transport.CarriesDatagrams(t.Path), Opaque: !s.hasHandshakes,
-			})
-		}
-		o := s.o.Upstream
-		o.State, o.Owner = s.upstream, s
-		return upstream.New(backends, o, s.o.Logger)
-	}
-	view := upstream.View{Owner: s}
+// openPool returns the service's view of its backends.
+func (s *Service) openPool() *upstream.View {
+	var backends []*upstream.Backend
 	for _, t := range s.o.Targets {
-		view.URIs = append(view.URIs, t.URI)
+		backends = append(backends, &upstream.Backend{
+			URI: t.URI, Addrs: t.Addrs, Probe: t.Probe,
+			Datagrams: transport.CarriesDatagrams(t.Path), Opaque: !s.hasHandshakes,
+		})
 	}
-	s.o.HTTPProxy.Pool().SetView(view)
-	return s.o.HTTPProxy.Pool()
+	o := s.o.Upstream
+	o.ViewState, o.Owner = &s.view, s
+	if s.countsApart() {
+		o.Pool, o.CountsApart = s.o.HTTPProxy.Pool(), true
+	}
+	return upstream.Open(backends, o, s.o.Logger)
 }
 
-func (s *Service) ownsPool() bool { return s.o.HTTPProxy == nil }
+// countsApart reports whether s uses the own backends of an HTTP proxy, whose statistics list its connects separately.
+func (s *Service) countsApart() bool { return s.o.HTTPProxy != nil && s.o.Upstream.Pool == nil }
 
-// stats returns the statistics of the service's own connections, by target.
+// stats returns the statistics of the service's own connections, by target. A user of a named pool has none.
 func (s *Service) stats() (list []*upstream.Stats) {
-	if s.ownsPool() {
+	if s.upstreams.OwnsPool() {
 		return upstream.StatsOf(s.upstreams.Backends())
 	}
-	for _, b := range s.upstreams.Backends() {
-		list = append(list, b.ViewStats())
+	if s.countsApart() {
+		for _, b := range s.upstreams.Backends() {
+			list = append(list, b.ViewStats())
+		}
 	}
 	return list
 }
@@ -86,7 +83,7 @@ func (s *Service) httpProxyFields(r *session.Request) []http1.Field {
 // or responded with a gateway error. A client can provoke both, so neither may mark the backend as down for HTTP
 // requests.
 func (p *pair) isFailedHandshake(ch session.Dialed) bool {
-	if ws := websocket.Of(ch); ws == nil || p.s.ownsPool() || !p.awaitsResponse() || !ws.WasReached() || upstream.IsDropped(ws.Cause()) {
+	if ws := websocket.Of(ch); ws == nil || !p.awaitsResponse() || !p.lease.Backend().HTTP || !ws.WasReached() || upstream.IsDropped(ws.Cause()) {
 		return false
 	}
 	rejected, ok := errors.AsType[*wsproto.DisagreedError](causeOf(ch))
@@ -97,7 +94,7 @@ func (p *pair) isFailedHandshake(ch session.Dialed) bool {
 // proxy that shares the pool.
 func (p *pair) countResponse(status int) {
 	p.lease.Responded(status)
-	if !p.s.ownsPool() {
+	if p.lease.Backend().HTTP {
 		p.lease.Endpoint().RecordResponse(status, clock()-p.began)
 	}
 }

@@ -49,12 +49,12 @@ func (s *Service) SnapshotLoopState(w *session.Worker, pass session.Passage) any
 	}
 	for _, r := range q.ready {
 		if backend, ok := r.ch.Snapshot(pass); ok {
-			k.Prepared = append(k.Prepared, IdleConnSnapshot{r.lease.Backend().URI, backend, r.greeting})
+			k.Prepared = append(k.Prepared, IdleConnSnapshot{r.lease.URI(), backend, r.greeting})
 		}
 	}
 	if w.Index == 0 {
 		k.BackEnds = outage.Snapshot(s.stats())
-		if s.ownsPool() {
+		if s.upstreams.OwnsPool() {
 			k.Places, k.Gone = s.upstreams.Snapshot()
 		}
 		k.Moves = s.handovers.snapshot()
@@ -76,13 +76,13 @@ func (s *Service) RestoreLoopState(w *session.Worker, snapshot any, pass session
 		s.restoreIdleConn(w, &k.Prepared[i], pass)
 	}
 	outage.Restore(s.stats(), k.BackEnds)
-	if k.Places != nil && s.ownsPool() {
+	if k.Places != nil && s.upstreams.OwnsPool() {
 		s.upstreams.Restore(k.Places)
 	}
 	if k.Moves != nil {
 		s.handovers.restore(k.Moves)
 	}
-	if k.BackEnds != nil && s.ownsPool() {
+	if k.BackEnds != nil && s.upstreams.OwnsPool() {
 		known := func(t Target) bool {
 			return slices.ContainsFunc(k.BackEnds, func(b outage.KeptBackEnd) bool { return b.URI == t.URI })
 		}

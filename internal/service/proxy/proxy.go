@@ -84,7 +84,7 @@ type Options struct {
 type Service struct {
 	*State
 	o         Options
-	upstreams *upstream.Pool
+	upstreams *upstream.View
 
 	hasHandshakes bool // Every backend is a native WebSocket server; see CanForwardHandshake.
 }
@@ -109,17 +109,13 @@ func New(o Options) *Service {
 // Start starts the health checks, and fills the pools of prepared connections.
 func (s *Service) Start() {
 	s.postToPools(s.refill)
-	if s.ownsPool() {
-		s.upstreams.Start()
-	}
+	s.upstreams.Start()
 }
 
 // Stop ends the health checks, and closes the pre-opened backend connections unless a reload has passed them to a newer
 // service. Established sessions stay open.
 func (s *Service) Stop() {
-	if s.ownsPool() {
-		s.upstreams.Stop()
-	}
+	s.upstreams.Stop()
 	if s.active.Load() != s {
 		return
 	}
@@ -128,7 +124,7 @@ func (s *Service) Stop() {
 }
 
 // Pool returns the pool of the backends. It is safe for any goroutine.
-func (s *Service) Pool() *upstream.Pool { return s.upstreams }
+func (s *Service) Pool() *upstream.Pool { return s.upstreams.Pool }
 
 // Handovers returns the statistics of the clients that change their backend. It is safe for any goroutine.
 func (s *Service) Handovers() *HandoverStats { return &s.handovers }
@@ -177,7 +173,7 @@ var _ session.Service = (*Service)(nil)
 // same State, and one of those services is active.
 type State struct {
 	active    atomic.Pointer[Service]
-	upstream  *upstream.State
+	view      upstream.ViewState
 	handovers HandoverStats
 	pools     []pool       // pools is indexed by worker. Each pool is used only on its own loop.
 	prepared  atomic.Int64 // prepared counts the idle, pre-opened backend connections.
@@ -185,7 +181,7 @@ type State struct {
 
 // NewState returns the state for a new service that runs on the given number of event loops.
 func NewState(loops int) *State {
-	return &State{upstream: upstream.NewState(), pools: make([]pool, max(loops, 1))}
+	return &State{pools: make([]pool, max(loops, 1))}
 }
 
 // Activate makes s the current service after a configuration reload, and takes over the previous one's pre-opened
@@ -193,9 +189,7 @@ func NewState(loops int) *State {
 func (s *Service) Activate() {
 	s.active.Store(s)
 	s.handovers.setLogger(s.o.Logger)
-	if s.ownsPool() {
-		s.upstreams.Activate()
-	}
+	s.upstreams.Activate()
 	for loop := range s.pools {
 		for _, r := range s.takeIdleConns(loop) {
 			s.addIdleConn(r)
