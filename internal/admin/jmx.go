@@ -23,7 +23,7 @@ func (s *Server) beans(r *http.Request) ([]Bean, error) {
 	root := fmt.Sprintf("org.kaazing.gateway.server.management:root=gateways,gatewayId=%q", self.ID)
 	list := []Bean{s.gatewayBean(root, &self)}
 	prefixes := make(map[string]string) // by service
-	for _, v := range s.o.Services.Services() {
+	for _, v := range api.WithoutPools(s.o.Services.Services()) {
 		prefixes[v.Name] = fmt.Sprintf("%s,subtype=services,serviceType=%s,serviceId=%q", root, v.Type, v.Name)
 		list = append(list, serviceBean(prefixes[v.Name], &v))
 	}

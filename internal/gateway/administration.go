@@ -218,8 +218,8 @@ func Inventory(g *Gateway, e metrics.Emitter) (backends map[string]upstream.Usag
 		source(e)
 	}
 	backends = make(map[string]upstream.Usage)
-	for _, s := range g.services.list {
-		if p := s.pool(); p != nil {
+	for _, s := range g.services.withPools() {
+		if p := s.pool(); p != nil && !s.conf.UsesPool() {
 			backends[s.conf.Name] = p.Usage()
 		}
 	}

@@ -2,6 +2,7 @@ package gateway
 
 import (
 	"fmt"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -30,14 +31,16 @@ type serviceState struct {
 	pendingUp atomic.Pointer[bool] // pendingUp is the argument of a backendsChanged call that waits for the lock.
 }
 
-// backendsChanged reevaluates whether a service is withdrawn, after its last backend has gone down or the first has
+// backendsChanged reevaluates whether services are withdrawn, after their last backend has gone down or the first has
 // come back up. Thousands of services may share a backend, so the caller that gets the lock also applies the changes of
 // all callers that are still waiting for the lock.
-func (s *shared) backendsChanged(state *serviceState, up bool) {
-	state.pendingUp.Store(&up)
+func (s *shared) backendsChanged(up bool, states ...*serviceState) {
+	for _, state := range states {
+		state.pendingUp.Store(&up)
+	}
 	s.availability.Lock()
 	defer s.availability.Unlock()
-	if state.pendingUp.Load() == nil {
+	if !slices.ContainsFunc(states, func(state *serviceState) bool { return state.pendingUp.Load() != nil }) {
 		return
 	}
 	l := s.current.Load().services
@@ -48,7 +51,9 @@ func (s *shared) backendsChanged(state *serviceState, up bool) {
 			changed = append(changed, v)
 		}
 	}
-	state.pendingUp.CompareAndSwap(&up, nil) // Clear the pending change if the loop above did not find the service.
+	for _, state := range states {
+		state.pendingUp.CompareAndSwap(&up, nil) // Clear the pending change if the loop above did not find the service.
+	}
 	l.reconsider(byUpstream, changed...)
 }
 
@@ -92,8 +97,7 @@ func (l *services) reconsiderAll() {
 
 // lacksBackends reports whether all backends are down, and the service is configured to withdraw in that case.
 func (s *service) lacksBackends() bool {
-	p := s.pool()
-	return p != nil && p.Unavailable()
+	return recoveryInterval(s.conf) > 0 && s.pool().Unavailable()
 }
 
 // lacksFeed reports whether the service is a broadcast whose sources are all down.

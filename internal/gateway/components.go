@@ -8,6 +8,8 @@ import (
 	"github.com/kzfast/kzfast/internal/gateway/reload/upgrade"
 	wire "github.com/kzfast/kzfast/internal/gateway/reload/upgrade/gateway"
 	"github.com/kzfast/kzfast/internal/snapshot/inherit"
+	"github.com/kzfast/kzfast/internal/upstream"
+	"github.com/kzfast/kzfast/internal/upstream/outage"
 )
 
 // A component is a piece of process state, other than connections, that is saved and restored across a binary upgrade.
@@ -206,20 +208,31 @@ func restoreAdvert(g *Gateway, s *upgrade.Snapshot) {
 
 func (l *services) snapshotHealth() (list []wire.DownEndpoints) {
 	for _, s := range l.list {
-		if s.conf.HTTPProxy == nil {
+		if s.conf.HTTPProxy == nil || s.conf.UsesPool() {
 			continue
 		}
 		if snapshot, _ := s.pool().Snapshot(); !snapshot.IsEmpty() {
 			list = append(list, wire.DownEndpoints{Service: s.conf.Name, Pool: *snapshot})
 		}
 	}
+	for _, s := range l.pools {
+		snapshot, unavailable := s.pool().Snapshot()
+		stats := outage.Snapshot(upstream.StatsOf(s.upstreams()))
+		list = append(list, wire.DownEndpoints{Service: s.conf.Name, Pool: *snapshot, Backends: stats, Unavailable: unavailable})
+	}
 	return list
 }
 
 func (l *services) restoreHealth(list []wire.DownEndpoints) {
 	for _, d := range list {
-		if s := l.byPreviousName(d.Service); s != nil && s.pool() != nil {
-			s.pool().Restore(&d.Pool)
+		s := l.byPreviousName(d.Service)
+		if s == nil || s.pool() == nil || s.conf.UsesPool() {
+			continue
+		}
+		outage.Restore(upstream.StatsOf(s.upstreams()), d.Backends)
+		s.pool().Restore(&d.Pool)
+		if s.conf.IsPool() {
+			s.pool().RestoreAvailability(d.Unavailable, d.Backends)
 		}
 	}
 }

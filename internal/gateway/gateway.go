@@ -136,7 +136,7 @@ func newGeneration(cfg *conf.Config, o Options, previous *Gateway) (*Gateway, er
 // loops are paused meanwhile. Until this call, a generation must not change anything that the running one sees.
 func (g *Gateway) activate() {
 	g.report.Plain.Store(g.cfg.Bare)
-	for _, s := range g.services.list {
+	for _, s := range g.services.withPools() {
 		s.eachRunner(runner.Activate)
 		for _, r := range s.routes {
 			r.Activate()
@@ -214,8 +214,10 @@ func (g builder) build(previous *Gateway) (err error) {
 	g.buildMigration()
 	g.stores.OpenClientKeys()
 	g.balancers.Relays = g.dial.NewRelays(g.cfg)
-	for _, s := range g.services.list {
-		g.backends.Watch(&s.backends, s.pool(), s.upstreams())
+	for _, s := range g.services.withPools() {
+		if !s.conf.UsesPool() {
+			g.backends.Watch(&s.backends, s.pool(), s.upstreams())
+		}
 	}
 	err = g.require(missing.Resource{
 		Name: "the tokens of <kz:admin.token-file>", Remedy: "repair that file; no token is accepted meanwhile",

@@ -65,6 +65,9 @@ func TestAllocationsAtTenTimesTheSize(t *testing.T) { // not parallel: it counts
 	bind := "<service-defaults><accept-options><http.bind>" + at + "</http.bind></accept-options></service-defaults>"
 	for name, services := range map[string]func(n int) string{
 		"paths": func(n int) string { return numbered(n, serviceXML("s#", "http.proxy", "http://"+at+"/#/", connect)) },
+		"a pool": func(n int) string {
+			return "<kz:pool><name>app</name>" + connect + "</kz:pool>" + numbered(n, serviceXML("s#", "http.proxy", "http://"+at+"/#/", "<connect>pool://app/#/</connect>"))
+		},
 		"hosts": func(n int) string {
 			return bind + numbered(n, serviceXML("s#", "http.proxy", "http://h#.test/", connect))
 		},
@@ -126,7 +129,7 @@ func TestWithdrawalOfTenTimesTheServices(t *testing.T) { // not parallel: it cou
 		defer unlock()
 		for _, s := range g.services.list {
 			s.halted.Store(true)
-			calls.Go(func() { g.backendsChanged(s.serviceState, false) })
+			calls.Go(func() { g.backendsChanged(false, s.serviceState) })
 		}
 		testkit.Eventually(t, "all calls to wait for the lock", func() bool {
 			return !slices.ContainsFunc(g.services.list, func(s *service) bool { return s.pendingUp.Load() == nil })

@@ -56,13 +56,13 @@ func makeHTTPProxy(g *Gateway, s *service) error {
 	}
 	o.PingInterval, o.PingTimeout = p.PingInterval, p.PingTimeout
 	o.BufferBytes, o.BufferTotal, o.BufferUsage = p.RequestBuffer, g.cfg.Gateway.RequestBufferTotal, registry.Lookup[httpproxy.BufferUsage](g.scope, nil)
-	o.Upstream.State = registry.LookupFunc(g.scope, s.serviceState, upstream.NewState)
+	o.Upstream.ViewState = registry.Lookup[upstream.ViewState](g.scope, s.serviceState)
 	o.KeepAliveConnections = c.ConnectOptions.KeepaliveConnections
 	if !g.cfg.Own {
 		o.Name = "kaazing"
 	}
-	for _, u := range c.Connects {
-		t, err := httpProxyTarget(g, c, u)
+	for i, u := range c.Connects {
+		t, err := httpProxyTarget(g, c, i)
 		if err != nil {
 			return err
 		}
@@ -158,8 +158,9 @@ func (g builder) watchAuthServer(user, proxy *conf.Service, b *upstream.Backend)
 	return nil
 }
 
-// httpProxyTarget returns the http.proxy backend for the connect URI u.
-func httpProxyTarget(g *Gateway, c *conf.Service, u conf.URI) (t httpproxy.Target, err error) {
+// httpProxyTarget returns the http.proxy backend for the connect of c with that index.
+func httpProxyTarget(g *Gateway, c *conf.Service, index int) (t httpproxy.Target, err error) {
+	u := c.Connects[index]
 	if t.Connect, err = u.URL(); err != nil {
 		return t, err
 	}
@@ -170,7 +171,7 @@ func httpProxyTarget(g *Gateway, c *conf.Service, u conf.URI) (t httpproxy.Targe
 		t.Connect.Opaque = strings.TrimPrefix(u.String(), u.Scheme+":")
 	}
 	t.OwnHost = !c.SendsPublicHost(u)
-	path, err := g.dial.Path(c, u)
+	path, err := backendPath(g, c, index)
 	t.Addrs, t.Path, t.Probe, t.Reversed = g.dial.Addrs(c, u), path, makeProbe(g, c, u, path), c.Carrier(u).Reversed
 	return t, err
 }

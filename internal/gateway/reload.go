@@ -35,7 +35,7 @@ func (g *Gateway) Prepare(cfg *conf.Config, log *slog.Logger, access *logs.Acces
 
 // Discard frees the new generation without activating it.
 func (r *Reload) Discard() {
-	for _, s := range r.next.services.list {
+	for _, s := range r.next.services.withPools() {
 		s.stop()
 	}
 	r.next.discard()
@@ -133,7 +133,7 @@ func (r reloadHooks) RestartTasks() {
 // stopOld stops the background tasks of the replaced configuration. Requests that are still in flight do not depend on
 // them.
 func (r *Reload) stopOld() {
-	for _, s := range r.old.services.list {
+	for _, s := range r.old.services.withPools() {
 		s.stop()
 	}
 	r.old.release()                       // Do this before the new ACME manager starts, or both would order the same certificates.

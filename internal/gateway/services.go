@@ -47,6 +47,7 @@ type services struct {
 	accepts     *accept.Index
 	centers     []*management.CommandCenter
 	list        []*service
+	pools       []*service // pools has the named pools that are in use.
 	byConf      map[*conf.Service]*service
 	byAccept    map[*conf.Accept]*front.Route
 	byName      map[string]*service
@@ -82,11 +83,11 @@ func (l *services) newName(name string) string {
 	return ""
 }
 
-// drainable returns the backends that an operator can take out of rotation: those of proxy and http.proxy.
+// drainable returns the backends that an operator can take out of rotation: those of pools, proxy and http.proxy.
 func (l *services) drainable() []backenddrain.Backend {
 	list := make([]backenddrain.Backend, 0, len(l.list))
-	for _, s := range l.list {
-		run, ok := s.run.(interface{ CloseIdle() })
+	for _, s := range l.withPools() {
+		run, ok := s.run.(idleCloser)
 		if !ok {
 			continue
 		}

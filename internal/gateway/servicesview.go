@@ -17,14 +17,23 @@ import (
 	"github.com/kzfast/kzfast/internal/util/secrets"
 )
 
-// Services implements [admin.Services].
+// Services implements [admin.Services]. The pools follow the services.
 func (l *services) Services() []api.Service {
 	var list []api.Service
 	traffic := l.traffic.ByService()
-	for _, c := range l.cfg.Services {
-		list = append(list, l.service(c, traffic[c]))
+	pools, health := make([]api.Service, len(l.pools)), make(map[*conf.Pool]api.Health)
+	for i, p := range l.pools {
+		pools[i] = l.service(p.conf, nil)
+		health[p.conf.Pool] = pools[i].Health
 	}
-	return list
+	for _, c := range l.cfg.Services {
+		s := l.service(c, traffic[c])
+		if c.Pool != nil {
+			s.Pool, s.Health = c.Pool.Name, health[c.Pool]
+		}
+		list = append(list, s)
+	}
+	return append(list, pools...)
 }
 
 // service returns the status of c for the admin API. traffic has its counters, and may be nil.
@@ -33,6 +42,9 @@ func (l *services) service(c *conf.Service, traffic *api.Service) (s api.Service
 		s = *traffic
 	}
 	s.Member, s.Name, s.Type, s.Realm, s.State = l.members.ID, c.Name, c.Type, c.RealmName, "up"
+	if c.IsPool() {
+		s.Pool, s.Accepts = c.Pool.Name, []string{}
+	}
 	for _, a := range c.Accepts {
 		s.Accepts = append(s.Accepts, a.URI.String())
 	}
@@ -64,7 +76,7 @@ func (l *services) service(c *conf.Service, traffic *api.Service) (s api.Service
 // health returns the health of the backends behind the route r, or "" if all are healthy.
 func (l *services) health(r *front.Route) string {
 	var about api.Service
-	l.byConf[l.traffic.ServiceOf[&r.Route]].backends.Show(&about)
+	l.backendOwner(l.traffic.ServiceOf[&r.Route]).backends.Show(&about)
 	return string(about.Health)
 }
 
@@ -73,6 +85,10 @@ func (l *services) measure(e metrics.Emitter) {
 	if l.files != nil {
 		e.Value(metrics.HTTPFileBytes, float64(l.files.Used()))
 	}
+	for _, s := range l.pools {
+		s.backends.Measure(e)
+		s.measureQueue(e)
+	}
 	for _, s := range l.list {
 		name := s.conf.Name
 		e.Value(metrics.ServiceUp, report.Number(s.presence.up.Load()), name, s.conf.Type)
@@ -80,8 +96,10 @@ func (l *services) measure(e metrics.Emitter) {
 			e.Value(metrics.ServiceBinds, float64(s.presence.binds[i].Load()), name, bindReasons[i])
 			e.Value(metrics.ServiceUnbinds, float64(s.presence.unbinds[i].Load()), name, unbindReasons[i])
 		}
-		s.backends.Measure(e)
-		s.measureQueue(e)
+		if !s.conf.UsesPool() {
+			s.backends.Measure(e)
+			s.measureQueue(e)
+		}
 		s.measureHandovers(e)
 		if p, ok := s.run.(interface{ Waiting() (int, bool) }); ok {
 			if n, prepares := p.Waiting(); prepares {
@@ -108,7 +126,7 @@ func (s *service) waiting(pool *upstream.Pool) int {
 	switch {
 	case s.conf.Site != nil:
 		return pool.WaitingFramed()
-	case s.conf.HTTPProxy != nil:
+	case s.conf.HTTPProxy != nil && !s.conf.IsPool():
 		return max(pool.Waiting()-pool.WaitingFramed(), 0)
 	}
 	return pool.Waiting()
@@ -118,7 +136,7 @@ func (s *service) waiting(pool *upstream.Pool) int {
 // be thousands of services.
 func (s *service) measureQueue(e metrics.Emitter) {
 	pool, u := s.pool(), s.conf.Upstream()
-	mayWait := u.Maximum > 0 || u.Rate > 0 || u.RetryDuration > 0
+	mayWait := u.Maximum > 0 || u.Rate > 0 || u.RetryDuration > 0 || s.conf.IsPool()
 	if pool == nil || s.handovers() == nil && !mayWait && !pool.HasPaced() {
 		return
 	}

@@ -78,17 +78,23 @@ func makeFixedResponse(_ *Gateway, s *service) error {
 // upstreamOptions returns the options for backend selection and health checks of the service c.
 func upstreamOptions(s *service, g *Gateway) upstream.Options {
 	c, u := s.conf, s.conf.Upstream()
+	view := upstream.ViewOptions{Accepts: reload.AcceptsOf(c), OnLimit: limitReporter(s.outcomes())}
+	if p := g.services.poolOf(c); p != nil {
+		o := p.options
+		o.ViewOptions, o.Pool = view, p.pool
+		return o
+	}
 	var hosts []string
 	for _, connect := range c.Connects {
 		hosts = append(hosts, c.Carrier(connect).URI.Host)
 	}
 	return upstream.Options{
-		Policy: u.Policy, Sticky: u.Hash, Weights: u.Weights, Maximum: u.Maximum, Rate: u.Rate, Unpaced: u.Unpaced, ActiveChecks: u.HasActiveCheck(), Accepts: reload.IdentityOf(c).Accepts,
+		Policy: u.Policy, Sticky: u.Hash, Weights: u.Weights, Maximum: u.Maximum, Rate: u.Rate, Unpaced: u.Unpaced, ActiveChecks: u.HasActiveCheck(),
 		Handshakes: u.Handshakes, RetryStatus: u.RetryStatus, Redials: g.cfg.Gateway.BackendRedials, RetryDuration: u.RetryDuration,
 		ProbeInterval: u.Check.Interval, ProbeTimeout: backends.ProbeTimeout(c), ProbeFailures: u.Check.Failures, ProbePasses: u.Check.Passes,
 		DrainKeepsSessions: u.DrainKeepsSessions, RefuseUnhealthy: u.RefuseUnhealthy, Resolver: g.names, Hosts: hosts,
-		Cookie:  stickyCookie(&u.Cookie),
-		OnLimit: limitReporter(s.outcomes()),
+		Cookie:      stickyCookie(&u.Cookie),
+		ViewOptions: view,
 		Shared: upstream.Shared{
 			SilentFor: func(addr netip.AddrPort) time.Duration { return g.process.Engine.SilentFor(addr) },
 			Watches:   &g.watches,
@@ -212,14 +218,14 @@ func makeProxy(g *Gateway, s *service) error {
 		ForwardEmptyClose: c.Proxy.ForwardControl, BackendCompression: c.AcceptOptions.Compression == mode.BackendCompression,
 	}
 	if most := c.Proxy.MaximumRecoveryInterval; most > 0 {
-		o.Upstream.MaxBackoff, o.Upstream.OnAvailability = most, func(up bool) { g.backendsChanged(s.serviceState, up) }
+		o.Upstream.MaxBackoff, o.Upstream.OnAvailability = most, func(up bool) { g.backendsChanged(up, s.serviceState) }
 	}
 	redirects := c.ConnectOptions.MaximumRedirects
 	if c.ConnectOptions.ClientRequest && !c.ConnectOptions.NoOrigin {
 		redirects = 0 // Redirects are passed on to the client.
 	}
-	for _, u := range c.Connects {
-		path, err := g.dial.Path(c, u)
+	for i, u := range c.Connects {
+		path, err := backendPath(g, c, i)
 		if err != nil {
 			return err
 		}
@@ -262,7 +268,7 @@ func makeProxy(g *Gateway, s *service) error {
 // Without kz:handover, it also takes that proxy's timeouts.
 func shareHTTPProxy(o *proxy.Options, httpProxy *service) {
 	p := httpProxy.conf.HTTPProxy
-	o.HTTPProxy = httpProxy.run.(proxy.HTTPProxy)
+	o.HTTPProxy, o.Upstream.OnLimit = httpProxy.run.(proxy.HTTPProxy), limitReporter(httpProxy.outcomes())
 	if o.Handover != mode.NoHandover {
 		return
 	}
@@ -323,6 +329,9 @@ func (g builder) buildServices(previous *Gateway) error {
 	for _, o := range old {
 		l.renamed[o.Name] = nil
 	}
+	if err := g.buildPools(); err != nil {
+		return err
+	}
 	for _, c := range g.cfg.Services {
 		if c.Tolerated != "" {
 			continue // The configuration's diagnostics report it.
@@ -338,6 +347,9 @@ func (g builder) buildServices(previous *Gateway) error {
 			return fmt.Errorf("%s: service %q: %w", c.Pos, c.Name, err)
 		}
 		l.list, l.byConf[c], l.byName[c.Name] = append(l.list, s), s, s
+		if p := l.poolOf(c); p != nil {
+			p.users = append(p.users, s)
+		}
 	}
 	return nil
 }
@@ -363,11 +375,11 @@ func (g builder) buildService(s *service) error {
 // enableRelay sets up kz:connect.relay for s, if it has that option. The service can then reach its backends through
 // other members, and relay their connections in turn.
 func (g builder) enableRelay(s *service) error {
-	if !s.conf.RelaysBackends() || g.cfg.Cluster == nil || len(g.cfg.Cluster.Keys) == 0 {
+	if !s.conf.RelaysBackends() || s.conf.UsesPool() || g.cfg.Cluster == nil || len(g.cfg.Cluster.Keys) == 0 {
 		return nil
 	}
 	return g.relayed.Add(&backendrelay.Service{
-		Config: s.conf, Pool: s.pool(), Withdrawn: &s.withdrawn, CloseIdle: s.run.(interface{ CloseIdle() }).CloseIdle,
+		Config: s.conf, Pool: s.pool(), Withdrawn: &s.withdrawn, CloseIdle: s.run.(idleCloser).CloseIdle,
 		State: registry.Lookup[backendrelay.ServiceState](g.scope, s.serviceState),
 		Path:  func(u conf.URI) (*dialer.Path, error) { return g.dial.Path(s.conf, u) },
 	})

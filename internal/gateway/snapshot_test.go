@@ -86,12 +86,14 @@ var notRestored = map[string]string{
 	"front.RelaySnapshot.Throttle":         "as that of a WebSocket",
 	"gateway.keptCounts.Handshakes":        "run down with time, see package clientlimit",
 
-	"accept.KeptRequest.Admission": "needs a whole handshake, see TestQueuedHandshakesKeepTheirPlaceInAnUpgrade in e2e",
-	"proxy.PairSnapshot.WaitUntil": "needs a queue, see TestQueuedStreamsKeepTheirOrderInAnUpgrade in e2e",
-	"upstream.Snapshot.Stats":      "needs a name with several addresses, see TestUpgradeKeepsTheHealthOfReplicas in package upstream",
-	"gateway.keptSteering.Orders":  "is JSON, see TestUpgradeKeepsOrders in package backenddrain",
-	"upstream.Snapshot.Tested":     "needs active checks, see TestUpgradeKeepsTheResultsOfActiveChecks in package upstream",
-	"upstream.Snapshot.Handshakes": "needs an endpoint of the pool, see TestStormEndsAlthoughItBeganBeforeAnUpgrade in package upstream",
+	"accept.KeptRequest.Admission":      "needs a whole handshake, see TestQueuedHandshakesKeepTheirPlaceInAnUpgrade in e2e",
+	"proxy.PairSnapshot.WaitUntil":      "needs a queue, see TestQueuedStreamsKeepTheirOrderInAnUpgrade in e2e",
+	"gateway.downEndpoints.Backends":    "needs a named pool, see TestUpgradeKeepsAPool in e2e",
+	"gateway.downEndpoints.Unavailable": "needs a named pool, see TestUpgradeKeepsAPool in e2e",
+	"upstream.Snapshot.Stats":           "needs a name with several addresses, see TestUpgradeKeepsTheHealthOfReplicas in package upstream",
+	"gateway.keptSteering.Orders":       "is JSON, see TestUpgradeKeepsOrders in package backenddrain",
+	"upstream.Snapshot.Tested":          "needs active checks, see TestUpgradeKeepsTheResultsOfActiveChecks in package upstream",
+	"upstream.Snapshot.Handshakes":      "needs an endpoint of the pool, see TestStormEndsAlthoughItBeganBeforeAnUpgrade in package upstream",
 
 	"emulation.KeptOutlet.Receiving": "follows from Out, see TestWSEWaitsForClientThatReadsAcrossAnUpgrade in package front",
 

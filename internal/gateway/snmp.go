@@ -8,9 +8,15 @@ import (
 	"github.com/kzfast/kzfast/internal/service/snmp"
 )
 
+// withoutPools lists only the services, since the MIB has no pools.
+type withoutPools struct{ *services }
+
+// Services implements [admin.Services].
+func (l withoutPools) Services() []api.Service { return api.WithoutPools(l.services.Services()) }
+
 func makeSNMP(g *Gateway, s *service) error {
 	o := snmp.Options{
-		Members: view{g.members, g.self}, Services: g.services, Balancer: g.balancers, Sessions: g.traffic,
+		Members: view{g.members, g.self}, Services: withoutPools{g.services}, Balancer: g.balancers, Sessions: g.traffic,
 		Settings: settings{g.members.ID, g.cfg, g.stores}, Role: api.Viewer, Logger: g.log.With("service", s.conf.Name), Panics: &g.panics,
 		Change: func(by api.Operator, method, path string) error {
 			return g.management.API.Do(context.Background(), by, method, path)

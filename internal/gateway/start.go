@@ -70,7 +70,7 @@ func (g *Gateway) Start(ctx context.Context) (err error) {
 
 // startServices starts the services, which connect to their backends, and advertises them to the other members.
 func (g *Gateway) startServices() {
-	for _, s := range g.services.list {
+	for _, s := range g.services.withPools() {
 		s.updatePresence(byProcess)
 		s.start()
 	}

@@ -88,8 +88,8 @@ func TestStopService(t *testing.T) {
 	if s := g.services.Services()[0]; s.State != "stopped" {
 		t.Errorf("state %q", s.State)
 	}
-	g.backendsChanged(g.services.list[0].serviceState, false)
-	g.backendsChanged(g.services.list[0].serviceState, true)
+	g.backendsChanged(false, g.services.list[0].serviceState)
+	g.backendsChanged(true, g.services.list[0].serviceState)
 	if dials(t, ip, one) {
 		t.Error("the return of its back end started a service that an operator had stopped")
 	}

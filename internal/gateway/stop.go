@@ -52,7 +52,7 @@ func (g *Gateway) stop(ctx context.Context) error {
 		}
 		g.stores.Close()
 	}()
-	for _, s := range g.services.list {
+	for _, s := range g.services.withPools() {
 		s.stop()
 		s.presence.set(false, byProcess)
 	}

@@ -85,6 +85,7 @@ type Forwarded struct {
 	URL     string   `json:"url"`
 	Headers []string `json:"headers,omitempty"`
 	Address string   `json:"address,omitempty"`
+	Pool    string   `json:"pool,omitempty"`   // the named pool that has the backend
 	Policy  string   `json:"policy,omitempty"` // the load-balancing policy that chose this backend over Others
 	Others  []string `json:"others,omitempty"`
 }

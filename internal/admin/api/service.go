@@ -10,6 +10,7 @@ type Service struct {
 	Member      string    `json:"member"`
 	Name        string    `json:"name"`
 	Type        string    `json:"type"`
+	Pool        string    `json:"pool,omitempty"` // the named pool that it is or uses; only the pool has BackEnds
 	Accepts     []string  `json:"accepts"`
 	Connects    []string  `json:"connects,omitempty"`
 	Balances    []string  `json:"balances,omitempty"`
@@ -30,6 +31,14 @@ type Service struct {
 	Health      Health    `json:"health,omitempty"`   // "": well
 	Troubles    []string  `json:"troubles,omitempty"` // why it is not, each with its remedy
 	Failures    []Failure `json:"failures,omitempty"`
+}
+
+// IsPool reports whether s is a named pool, which is listed as a service named pool://NAME, without accepts or traffic.
+func (s *Service) IsPool() bool { return s.Type == "pool" }
+
+// WithoutPools deletes the named pools from a list of services, and returns the rest.
+func WithoutPools(list []Service) []Service {
+	return slices.DeleteFunc(list, func(s Service) bool { return s.IsPool() })
 }
 
 // A Failure counts the responses with 502, 503 or 504 that have had one cause, since the start.

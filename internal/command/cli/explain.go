@@ -177,6 +177,7 @@ func (t explainer) printForwarded(label string, f *api.Forwarded) {
 	t.println("")
 	t.printField(label, append([]string{strings.TrimSpace(f.Method + " " + f.URL)}, f.Headers...)...)
 	t.printField("Address", f.Address)
+	t.printField("Pool", f.Pool)
 	if len(f.Others) > 0 {
 		t.printField("Others", append(f.Others, "not chosen for this request: kz:connect.policy is "+f.Policy)...)
 	}

@@ -23,17 +23,19 @@ backends are. ERRORS counts sessions that ended abnormally, such as without a cl
 Responses with 502, 503 and 504 follow on standard error, counted by cause.
 
 With --backends, list each backend, and below a name each of its addresses. SERVED, the mean
-LATENCY and ERRORS cover the last minute.
+LATENCY and ERRORS cover the last minute. The backends of a pool are listed once, as those
+of pool://NAME.
 
 If no gateway is running, print the configuration options, like 'kzfast types'.`,
 	}, func(t *talk, names []string) error {
 		return show(t, "services", nil, func(l api.List[api.Service]) error {
+			names := withTheirPools(names, l.Items)
 			if backEnds {
 				return t.printBackends(l, names)
 			}
 			out := &table{titles: []string{"SERVICE", "TYPE", "STATE", ">SESSIONS", ">OPENED", ">IN", ">OUT", ">REFUSED", ">ERRORS", "MEMBER", "ACCEPTS"}}
 			for _, s := range l.Items {
-				if !chosen(s.Name, names) {
+				if !chosen(s.Name, names) || s.IsPool() {
 					continue
 				}
 				out.add(s.Name, s.Type, s.Condition(), fmt.Sprint(s.Sessions.Total()), size(s.Opened.Total()), size(s.BytesIn), size(s.BytesOut),
@@ -60,7 +62,7 @@ If no gateway is running, print the configuration options, like 'kzfast types'.`
 				t.note("'kzfast services --backends' shows the latency and errors of each backend")
 			}
 			t.missing(l.Missing)
-			if len(names) > 0 && len(out.rows) == 0 {
+			if len(names) > 0 && !slices.ContainsFunc(l.Items, func(s api.Service) bool { return chosen(s.Name, names) }) {
 				return fail(No, "no service has this name")
 			}
 			return nil
@@ -102,6 +104,20 @@ func (t *talk) printFailures(services []api.Service, names []string) {
 // balances reports whether s has several backends or addresses.
 func balances(s *api.Service) bool {
 	return len(s.BackEnds) > 1 || len(s.BackEnds) == 1 && len(s.BackEnds[0].Addresses) > 1
+}
+
+// withTheirPools returns the names of services, followed by those of the pools that they use.
+func withTheirPools(names []string, services []api.Service) []string {
+	pools := make(map[string]bool)
+	for _, s := range services {
+		pools[s.Pool] = pools[s.Pool] || slices.Contains(names, s.Name)
+	}
+	for _, s := range services {
+		if s.IsPool() && pools[s.Pool] {
+			names = append(slices.Clip(names), s.Name)
+		}
+	}
+	return names
 }
 
 // chosen reports whether names is empty or contains name.

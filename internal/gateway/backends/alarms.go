@@ -102,11 +102,11 @@ func (s *Service) trouble(unhealthy []server, verb string) (t api.Trouble) {
 	}
 	switch all := len(servers); {
 	case all == 1:
-		t.Text = fmt.Sprintf("the backend of service %s %s: %s", s.Config.Name, verb, which[0])
+		t.Text = fmt.Sprintf("the backend of %s %s: %s", s.Config.Label(), verb, which[0])
 	case len(unhealthy) == 1:
-		t.Text = fmt.Sprintf("one of %d backends of service %s %s: %s", all, s.Config.Name, verb, which[0])
+		t.Text = fmt.Sprintf("one of %d backends of %s %s: %s", all, s.Config.Label(), verb, which[0])
 	default:
-		t.Text = fmt.Sprintf("%d of %d backends of service %s: each %s: %s", len(unhealthy), all, s.Config.Name, verb, strings.Join(which, ", "))
+		t.Text = fmt.Sprintf("%d of %d backends of %s: each %s: %s", len(unhealthy), all, s.Config.Label(), verb, strings.Join(which, ", "))
 	}
 	if first.Condition == outage.Down && !slices.ContainsFunc(servers, server.takesClients) {
 		var means string
@@ -192,7 +192,7 @@ func (b *BackEnd) isLocal() bool {
 // differently, it falls back to the first <connect>, or to the service.
 func (w *Monitor) connectAt(c *conf.Service, u conf.URI) conf.Pos {
 	w.indexed.Do(w.indexConnects)
-	service := "service " + c.Name
+	service := c.SettingsPath()
 	return cmp.Or(w.connects[connectKey{service, secrets.Hide(u.String())}], w.connects[connectKey{service, ""}], c.Pos)
 }
 

@@ -45,7 +45,7 @@ func (w *Monitor) Check(ctx context.Context) []api.Finding {
 func (b *BackEnd) check(ctx context.Context) (list []api.Finding) {
 	add := func(severity api.Severity, article, name string, err error) {
 		reason := outage.Reason(err)
-		list = append(list, report.Finding(severity, b.remedy(upstream.Health{Reason: reason}), "%s backend of service %s is down: %s (%s)", article, b.service.Config.Name, name, reason))
+		list = append(list, report.Finding(severity, b.remedy(upstream.Health{Reason: reason}), "%s backend of %s is down: %s (%s)", article, b.service.Config.Label(), name, reason))
 	}
 	switch failures, err := b.Check(ctx, checkTimeout); {
 	case err != nil && len(b.service.List) > 1:

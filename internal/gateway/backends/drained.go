@@ -28,7 +28,7 @@ func (s *Service) drainedOut(member string) (t api.Trouble, ok bool) {
 	}
 	var consequence string
 	t.Severity, consequence = s.outageEffect()
-	t.Text = fmt.Sprintf("service %s has no working backend besides %s, which an operator has drained; %s", s.Config.Name, names, consequence)
+	t.Text = fmt.Sprintf("%s has no working backend besides %s, which an operator has drained; %s", s.Config.Label(), names, consequence)
 	t.Remedy = fmt.Sprintf("end the drain with 'kzfast undrain --backend %s', or start another backend", drained[0])
 	return t, true
 }

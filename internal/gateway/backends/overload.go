@@ -89,7 +89,7 @@ func (s *Service) waitingFor(part bottleneck, now time.Time) (t api.Trouble, ok 
 
 func (s *Service) overloadAlarm(b *BackEnd, since time.Time, text, remedy string) (t api.Trouble) {
 	t.Name, t.About, t.Severity, t.Since = "back_end_overloaded", s.Config.Name, api.Warning, since
-	t.Text = fmt.Sprintf("service %s: %s", s.Config.Name, text)
+	t.Text = fmt.Sprintf("%s: %s", s.Config.Label(), text)
 	if n := s.pool.Waiting(); n > 0 {
 		t.Text += fmt.Sprintf("; clients waiting for their turn: %d, the first for %v", n, s.pool.LongestWait().Round(time.Second))
 	}

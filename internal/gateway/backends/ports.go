@@ -89,7 +89,7 @@ func (w *Monitor) portTroubles(now time.Time, ports engine.PortRange) (list []ap
 func (b *BackEnd) portTrouble(now time.Time, ports engine.PortRange, used map[portPool]float64) (t api.Trouble, ok bool) {
 	c := b.service.Config
 	if f := b.Summary(); now.Sub(f.ErrorAt) < exhaustedTime && f.Error == outage.Reason(syscall.EADDRNOTAVAIL) {
-		t.Severity, t.Text = api.Critical, fmt.Sprintf("service %s has run out of local ports for connections to %s", c.Name, f.URI)
+		t.Severity, t.Text = api.Critical, fmt.Sprintf("%s has run out of local ports for connections to %s", c.Label(), f.URI)
 	} else if t.Text = b.portShortage(ports, used); t.Text != "" {
 		t.Severity = api.Warning
 	} else {
@@ -115,7 +115,7 @@ func (b *BackEnd) portShortage(ports engine.PortRange, used map[portPool]float64
 		if fast == 0 || 100*taken < float64(scarcePercent*fast) {
 			continue
 		}
-		text := fmt.Sprintf("service %s: %.0f of %d local ports for connections to %s are in use", b.service.Config.Name, taken, ports.Size*len(pools), to)
+		text := fmt.Sprintf("%s: %.0f of %d local ports for connections to %s are in use", b.service.Config.Label(), taken, ports.Size*len(pools), to)
 		if ports.Fast < ports.Size {
 			text += fmt.Sprintf("; beyond %d, Linux before 6.8 takes milliseconds for each connect", fast)
 		}

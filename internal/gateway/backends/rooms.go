@@ -86,7 +86,7 @@ func (s *Service) splitRooms() (t api.Trouble, ok bool) {
 		return t, false
 	}
 	t.Name, t.About, t.Severity, t.Lasts = "rooms_split", s.Config.Name, api.Warning, report.MishapTime
-	t.Text = fmt.Sprintf("rooms of service %s are split: new clients get another backend than %d of the connected ones", s.Config.Name, n)
+	t.Text = fmt.Sprintf("rooms of %s are split: new clients get another backend than %d of the connected ones", s.Config.Label(), n)
 	t.Remedy = "have those clients reconnect, or set <kz:connect.rehome> to on; the service is at " + report.Place(s.Config.Pos)
 	if s.Config.Upstream().Rehome {
 		t.Remedy = "none is needed: they are closed with 1012 as soon as their own backend serves clients"

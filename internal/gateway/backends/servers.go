@@ -42,9 +42,6 @@ func (b *BackEnd) AddressURI(addr netip.AddrPort) string {
 		return ""
 	}
 	u := b.uri
-	if b.service.Config.HTTPProxy != nil {
-		u = u.HTTP()
-	}
 	u.Host, u.Iface, u.Port = addr.Addr().String(), "", int(addr.Port())
 	return secrets.Hide(u.String())
 }

@@ -18,14 +18,19 @@ type Identity struct {
 
 // IdentityOf returns the identity of a configured service.
 func IdentityOf(c *conf.Service) Identity {
-	id := Identity{Name: c.Name, kind: c.Type}
-	for _, a := range c.Accepts {
-		id.Accepts = append(id.Accepts, a.URI.String())
-	}
+	id := Identity{Name: c.Name, Accepts: AcceptsOf(c), kind: c.Type}
 	for _, u := range c.Connects {
 		id.connects = append(id.connects, u.String())
 	}
 	return id
+}
+
+// AcceptsOf returns the accept URIs of a service.
+func AcceptsOf(c *conf.Service) (list []string) {
+	for _, a := range c.Accepts {
+		list = append(list, a.URI.String())
+	}
+	return list
 }
 
 // IdentitiesOf returns the identities of all services that cfg starts.

@@ -1,7 +1,6 @@
 package proxy
 
 import (
-	"slices"
 	"time"
 
 	"github.com/kzfast/kzfast/internal/session"
@@ -83,12 +82,7 @@ func (s *Service) RestoreLoopState(w *session.Worker, snapshot any, pass session
 		s.handovers.restore(k.Moves)
 	}
 	if k.BackEnds != nil && s.upstreams.OwnsPool() {
-		known := func(t Target) bool {
-			return slices.ContainsFunc(k.BackEnds, func(b outage.KeptBackEnd) bool { return b.URI == t.URI })
-		}
-		if !slices.ContainsFunc(s.o.Targets, func(t Target) bool { return !known(t) }) {
-			s.upstreams.RestoreAvailability(k.Gone)
-		}
+		s.upstreams.RestoreAvailability(k.Gone, k.BackEnds)
 	}
 	return true
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/kzfast/kzfast/internal/session/mode"
 	"github.com/kzfast/kzfast/internal/testutil/looptest"
 	"github.com/kzfast/kzfast/internal/upstream"
+	"github.com/kzfast/kzfast/internal/upstream/outage"
 	"github.com/kzfast/kzfast/wsproto"
 )
 
@@ -241,7 +242,7 @@ func TestReloadWatch(t *testing.T) {
 	}}}
 	for _, gone := range []bool{false, true} {
 		r := newRig(t, o)
-		r.s.upstreams.RestoreAvailability(gone)
+		r.s.upstreams.RestoreAvailability(gone, outage.Snapshot(r.s.stats()))
 		r.s.Pool().Backends()[0].Probed(errors.New("x"))
 		r, _ = r.reload(o)
 		var got []bool

@@ -28,13 +28,13 @@ func (all *Services) Troubles(time.Time) (list []api.Trouble) {
 		case !status.Since.IsZero():
 			list = append(list, api.Trouble{Lasts: report.MishapTime, Alarm: api.Alarm{
 				Name: "back_end_relayed", Severity: api.Warning, About: s.Config.Name, Since: status.Since,
-				Text:   fmt.Sprintf("this member cannot reach the backends of service %s, and connects through %s", s.Config.Name, strings.Join(status.Members, ", ")),
+				Text:   fmt.Sprintf("this member cannot reach the backends of %s, and connects through %s", s.Config.Label(), strings.Join(status.Members, ", ")),
 				Remedy: "check this member's routes, firewall and DNS, or the backend on its host; it returns to direct connections by itself",
 			}})
 		case len(status.Clients) > 0:
 			list = append(list, api.Trouble{Lasts: report.MishapTime, Alarm: api.Alarm{
 				Name: "clients_relayed", Severity: api.Warning, About: s.Config.Name,
-				Text:   fmt.Sprintf("service %s relays no new clients, but %d are still connected through %s", s.Config.Name, clientsOf(status), carriersOf(status)),
+				Text:   fmt.Sprintf("%s relays no new clients, but %d are still connected through %s", s.Config.Label(), clientsOf(status), carriersOf(status)),
 				Remedy: "they stay relayed until they reconnect, and lose their connection if that member fails; its graceful shutdown has them reconnect",
 			}})
 		}

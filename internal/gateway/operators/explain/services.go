@@ -98,6 +98,9 @@ func (r *run) forward(route *front.Route, policy upstream.Policy, to upstream.Pr
 	c := r.Refusals.ByRoute[route].Service
 	b := r.forwarded(c, "connect", c.Connects[to.Backend], to, head)
 	r.hideRequestHeaders(route, b.Headers)
+	if c.Pool != nil {
+		b.Pool = c.Pool.Name
+	}
 	for i, u := range c.Connects {
 		if i != to.Backend {
 			b.Policy, b.Others = conf.Word(policy), append(b.Others, r.hide(c, "connect", u.String()))

@@ -18,11 +18,15 @@ import (
 // An explanation hides the same secrets as 'kzfast config'. It hides a value according to the option that it comes
 // from. It never searches the output for a secret, since that would confirm a guess placed in the request.
 
-// settings returns the values of these options in the service c, or else those in service-defaults.
+// settings returns the values of these options in the service c and its pool, or else those in service-defaults.
 func (r *run) settings(c *conf.Service, options ...string) (list []conf.Setting) {
-	for _, block := range []string{"service " + cmp.Or(c.Site, c).Name + "/", "service-defaults/"} {
+	own := []string{c.SettingsPath()}
+	if c.Pool != nil {
+		own = append(own, c.Pool.Service.SettingsPath())
+	}
+	for _, blocks := range [][]string{own, {"service-defaults"}} {
 		for _, s := range r.Config.Settings {
-			if strings.HasPrefix(s.Path, block) && slices.Contains(options, optionOf(s)) {
+			if slices.ContainsFunc(blocks, func(block string) bool { return strings.HasPrefix(s.Path, block+"/") }) && slices.Contains(options, optionOf(s)) {
 				list = append(list, s)
 			}
 		}

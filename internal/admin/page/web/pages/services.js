@@ -22,12 +22,12 @@ export function Services({ route }) {
   return html`<${Answer} of=${answer}>${(a) => {
     const groups = Object.entries(Object.groupBy(a.items, (s) => s.name)).map(([name, of]) => ({ name, of, type: of[0].type }));
     const one = route.name && groups.find((g) => g.name === route.name);
-    if (route.name) return one ? html`<${Detail} of=${one} reload=${answer.reload} />` : html`<${Head} title="No such service" /><${Empty}>No member has a service called <b>${route.name}</b>. <a href="#/services">All services</a><//>`;
-    return html`<${List} groups=${groups} query=${route.query} />`;
+    if (route.name) return one ? html`<${one.type === 'pool' ? Pool : Detail} of=${one} groups=${groups} reload=${answer.reload} />` : html`<${Head} title="No such service" /><${Empty}>No member has a service called <b>${route.name}</b>. <a href="#/services">All services</a><//>`;
+    return html`<${List} groups=${groups.filter((g) => g.type !== 'pool')} pools=${groups.filter((g) => g.type === 'pool')} query=${route.query} />`;
   }}<//>`;
 }
 
-function List({ groups, query }) {
+function List({ groups, pools, query }) {
   const search = query.get('find') ?? '', only = query.get('only') ?? '';
   const troubled = (g) => g.of.some((s) => conditionOf(s) !== 'up' || s.backEnds?.some((b) => b.state === 'down'));
   const shown = groups.filter((g) => matches(search, g.name, g.type, g.of.map((s) => [s.accepts, s.connects ?? []])) && (!only || troubled(g)));
@@ -46,17 +46,39 @@ function List({ groups, query }) {
       { name: 'Refused', num: true, by: (g) => sum(g.of, (s) => s.refused), show: (g) => count(sum(g.of, (s) => s.refused)) },
       { name: 'Errors', num: true, by: (g) => sum(g.of, (s) => s.errors), show: (g) => count(sum(g.of, (s) => s.errors)) },
       { name: '502–504', num: true, by: failed, show: (g) => count(failed(g)) },
-    ]} />` : html`<${Empty}>${groups.length ? html`No service matches. <a href="#/services">Show all</a>` : 'The configuration has no services.'}<//>`}<//>`;
+    ]} />` : html`<${Empty}>${groups.length ? html`No service matches. <a href="#/services">Show all</a>` : 'The configuration has no services.'}<//>`}<//>
+    ${pools.length > 0 && html`<${Card} title="Pools"><${Table} label="Pools" test="pools" rows=${pools} keyOf=${(g) => g.name} columns=${[
+      { name: 'Pool', by: (g) => g.name, kind: 'title', show: (g) => html`<a href=${to(['services', g.name])}>${g.of[0].pool}</a>` },
+      { name: 'State', by: (g) => (troubled(g) ? 0 : 1), show: (g) => html`<${States} of=${g.of} />` },
+      { name: 'Backends', num: true, by: (g) => g.of[0].connects.length, show: (g) => count(g.of[0].connects.length) },
+      { name: 'Services', num: true, by: (g) => usersOf(g, groups).length, show: (g) => count(usersOf(g, groups).length) },
+    ]} /><//>`}`;
 }
 
 const States = ({ of }) => Object.entries(Object.groupBy(of, conditionOf)).map(([state, some]) => html`
   <span key=${state}><${State} of=${state} title=${some.map(why).filter(Boolean).join('; ')} />${of.length > 1 && html` <small>on ${some.length === of.length ? (some.length === 2 ? 'both' : `all ${some.length}`) : some.length}</small>`} </span>`);
 
-function Detail({ of: { name, type, of }, reload }) {
+const usersOf = (pool, groups) => groups.filter((g) => g.type !== 'pool' && g.of.some((s) => s.pool === pool.of[0].pool));
+
+// A pool has the backends that its services share, and no clients of its own.
+function Pool({ of: pool, groups, reload }) {
+  const { name, of } = pool;
+  return html`
+    <${Head} title=${of[0].pool} note=${`pool · on ${many(of.length, 'member')}`} />
+    <${BackEnds} name=${name} of=${of} reload=${reload} />
+    <${Card} title="Configuration"><${Facts} of=${[
+      ['Problems', of.some(why) && html`<ul class="plain">${of.filter(why).map((s) => html`<li key=${s.member}><${Member} id=${s.member} /> ${why(s)}</li>`)}</ul>`],
+      ['Services', html`<ul class="plain">${usersOf(pool, groups).map((g) => html`<li key=${g.name}><a href=${to(['services', g.name])}>${g.name}</a></li>`)}</ul>`],
+      ['All settings', html`<a href=${to('configuration', { find: `kz:pool ${of[0].pool}` })}>in the configuration</a>`],
+    ]} /><//>`;
+}
+
+function Detail({ of: { name, type, of }, groups, reload }) {
   const first = of[0];
   const unique = (f) => [...new Set(of.flatMap((s) => f(s) ?? []))];
   const uris = (list) => list.length > 0 && html`<ul class="plain">${list.map((u) => html`<li key=${u}><code>${u}</code></li>`)}</ul>`;
   const errors = of.filter((s) => s.lastError);
+  const pool = first.pool && groups.find((g) => g.type === 'pool' && g.of[0].pool === first.pool);
   return html`
     <${Head} title=${name} note=${`${type} · on ${many(of.length, 'member')}`}>
       ${type === 'reverse' ? html`<a class="button quiet" href=${to('tunnels', { find: first.accepts[0] })}>Tunnels</a>` : html`<a class="button quiet" href=${to('sessions', { filter: `service=${name}` })}>Sessions</a>`}
@@ -82,10 +104,12 @@ function Detail({ of: { name, type, of }, reload }) {
         { name: 'Cause', by: (f) => f.cause, show: (f) => f.text },
       ]} /><//>`}
     <${BackEnds} name=${name} of=${of} reload=${reload} />
+    ${pool && html`<${BackEnds} name=${pool.name} of=${pool.of} reload=${reload} />`}
     ${errors.length > 0 && html`<${Card} title="Recent errors"><ul class="plain">${errors.map((s) => html`
       <li key=${s.member}><${Member} id=${s.member} /> <small><${Ago} at=${s.lastErrorAt} /></small><br />${s.lastError}</li>`)}</ul><//>`}
     <${Card} title="Configuration"><${Facts} of=${[
       [type === 'reverse' ? 'Inner gateways connect to' : 'Clients connect to', uris(unique((s) => s.accepts))],
+      ['Pool', pool && html`<a href=${to(['services', pool.name])}>${first.pool}</a>`],
       ['Backends', uris(unique((s) => s.connects))],
       ['Balancers', unique((s) => s.balances).length > 0 && html`<ul class="plain">${unique((s) => s.balances).map((u) => html`<li key=${u}><a href=${to(['balancer', u])}><code>${u}</code></a></li>`)}</ul>`],
       ['Access', first.realm && `users of the realm ${first.realm}`],

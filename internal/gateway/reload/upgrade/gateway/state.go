@@ -26,6 +26,7 @@ import (
 	"github.com/kzfast/kzfast/internal/snapshot/columns"
 	"github.com/kzfast/kzfast/internal/snapshot/inherit"
 	"github.com/kzfast/kzfast/internal/upstream"
+	"github.com/kzfast/kzfast/internal/upstream/outage"
 )
 
 // These aliases export the types of a snapshot. The unexported names must stay, because gob writes them into the
@@ -159,11 +160,16 @@ func (k *keptDrain) ClosedPorts() accept.PortSet {
 	return k.SomeClosed
 }
 
-// downEndpoints lists the unhealthy backends of an http.proxy service, so that they get no requests after a binary
-// upgrade until they have recovered. A service of type proxy saves the same in its per-loop state instead.
+// downEndpoints lists the unhealthy backends of an http.proxy service or a named pool, so that they get no requests
+// after a binary upgrade until they have recovered. A service of type proxy saves the same in its per-loop state
+// instead.
 type downEndpoints struct {
 	Service string
 	Pool    upstream.Snapshot
+
+	// Only a named pool has these.
+	Backends    []outage.KeptBackEnd
+	Unavailable bool // All backends were last reported down.
 }
 
 // A keptRoute describes a route of the old configuration, so that its sessions can be matched to a new route.
