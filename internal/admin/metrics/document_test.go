@@ -66,7 +66,7 @@ Alert rules and a Grafana dashboard are in [deploy](../../deploy), and the [runb
 - Durations are in seconds and sizes in bytes.
 - Counters and ` + "`process_*`" + ` keep their values across reloads, as do the latest 2,000 series of services that were removed. ` + "`go_*`" + ` metrics start again from zero in an upgrade, as do the series of backend addresses, such as ` + "`gateway_upstream_address_latency_seconds`" + `, and ` + "`gateway_upstream_dropped_connections_total`" + `.
 - ` + "`service`" + ` is the name in the configuration. ` + "`transport`" + ` is ws, wse, sse, http, httpxe, tcp, tls or udp. ` + "`dir`" + ` is in or out, seen from the gateway.
-  ` + "`side`" + ` is accept for clients and connect for backends. ` + "`peer`" + ` is another member.
+  ` + "`side`" + ` is accept for clients and connect for backends. ` + "`peer`" + ` is another member. The backends and the queue of a [pool](configuration.md#pools) have the ` + "`service`" + ` pool://NAME.
 - Cardinality is bounded: no label contains a session, user, client address, path or origin. A metric has at most 2000 series, and the excess is summed into a series
   whose labels are all ` + "`other`" + `. A counter or histogram that has counted stays where it is, in or out of that sum, until a restart.
 - Four scrapes run at a time, and a fifth gets 503. A scrape yields the processor every millisecond, so that clients do not wait for it.
