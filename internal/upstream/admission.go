@@ -104,6 +104,7 @@ func (a Admission) newWaiter(deadline time.Time) *waiter {
 	if r.deadline.IsZero() {
 		r.deadline = deadline
 	}
+	l.pool.countAsHeld(l)
 	w := &waiter{lease: *l, since: cmp.Or(r.pacedSince, time.Now()), chosen: r.chosen}
 	w.lease.retry = &retryState{
 		skipped: SetOf(r.skipped.list), received: slices.Clone(r.received), relayFailures: r.relayFailures,

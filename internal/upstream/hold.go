@@ -87,6 +87,18 @@ func (p *Pool) holdsForOwnEndpoint(l *Lease, picked *Endpoint) bool {
 	return true
 }
 
+// countAsHeld starts the hold of a new, pinned client that is about to wait because every endpoint refuses connections,
+// and that accepts only healthy ones. Such a client waits without [Admission.putOnHold].
+func (p *Pool) countAsHeld(l *Lease) {
+	r := l.retry
+	if !l.healthyOnly || l.pin == 0 || r.isHandover || r.wasOnHold() || p.o.RetryDuration == 0 {
+		return
+	}
+	if l.Admission().isRefusedEverywhere(true) {
+		r.holdUntil = runclock.Now().Add(p.o.RetryDuration)
+	}
+}
+
 // moveTime is how long a client that has waited in vain for its own endpoint may wait for another one, at least.
 const moveTime = 5 * time.Second
 
