@@ -43,8 +43,10 @@ type backend struct {
 	passed      int           // the probes that it has passed in a row
 	blips       int           // how many of its next probes it fails
 
-	isDraining bool      // from the command to drain it until just after the command that ends that
-	drainedAt  time.Time // when the gateway has confirmed the drain; zero from the command that ends it
+	isDraining  bool      // from the command to drain it until just after the command that ends that
+	drainedAt   time.Time // when the gateway has confirmed the drain; zero from the command that ends it
+	undrainedAt time.Time // when its latest drain has ended
+	isDeploying bool      // from its stop for a deploy until the clients of that outage have left
 }
 
 func (r *trial) startBackends() {
@@ -111,7 +113,7 @@ func (b *backend) refuses(m marker) bool {
 	r := &b.results[m.id]
 	isAffected := b.suffers("fails-fast", r.attemptAt)
 	r.wasRefused, r.wasSpared = isAffected && b.isIll, isAffected && !b.isIll
-	if r.wasRefused {
+	if r.wasRefused && !b.isHomeOf(m) {
 		b.noteTurn(time.Now())
 	}
 	return r.wasRefused
@@ -151,7 +153,9 @@ func (b *backend) work(m marker) {
 		b.busyUntil = max(b.busyUntil, time.Since(b.began))
 		return
 	}
-	b.noteTurn(b.results[m.id].attemptAt)
+	if !b.isHomeOf(m) {
+		b.noteTurn(b.results[m.id].attemptAt)
+	}
 	b.checkSticky(m)
 	b.checkNotDrained(m)
 	b.results[m.id].noteReceived(m.attempt, b)

@@ -114,15 +114,15 @@ func (c *serverConn) respondHTTP(m marker, status, headers string, body []byte) 
 	if closes {
 		headers += "Connection: close\r\n"
 	}
-	head := fmt.Appendf(nil, "HTTP/1.1 %s\r\nX-Padding: %s\r\n%s", status, m.padding(), headers)
+	head := fmt.Appendf(nil, "HTTP/1.1 %s\r\nX-Padding: %s\r\n%s: %d\r\n%s", status, m.padding(), backendHeader, c.index, headers)
 	return c.respond(m, appendBody(head, body, m.chunked)) && !closes
 }
 
 // serveWebSocket accepts a handshake, and responds to each request message.
 func (c *serverConn) serveWebSocket(m marker, key string) {
 	sum := sha1.Sum([]byte(key + "258EAFA5-E914-47DA-95CA-C5AB0DC85B11"))
-	fmt.Fprintf(c.conn, "HTTP/1.1 101 Switching Protocols\r\nUpgrade: websocket\r\nConnection: Upgrade\r\nSec-WebSocket-Accept: %s\r\nX-Padding: %s\r\n\r\n",
-		base64.StdEncoding.EncodeToString(sum[:]), m.padding())
+	fmt.Fprintf(c.conn, "HTTP/1.1 101 Switching Protocols\r\nUpgrade: websocket\r\nConnection: Upgrade\r\nSec-WebSocket-Accept: %s\r\nX-Padding: %s\r\n%s: %d\r\n\r\n",
+		base64.StdEncoding.EncodeToString(sum[:]), m.padding(), backendHeader, c.index)
 	for {
 		op, payload, err := readMessage(c.in)
 		switch {

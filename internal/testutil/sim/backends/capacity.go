@@ -44,6 +44,7 @@ type complement struct {
 	size     int
 	interval time.Duration
 	holds    bool          // the backends hold its next clients
+	returns  bool          // its next clients are the returning users of the traffic
 	stay     time.Duration // for how long its next WebSockets and TCP clients stay connected
 	running  sync.WaitGroup
 }
@@ -84,6 +85,9 @@ func (c *complement) send(p protocol) *client {
 	next := c.newClient(c.random, len(c.clients))
 	next.protocol, next.host, next.pause = p, 0, c.stay
 	next.isHeld = c.holds
+	if next.returns = c.returns; c.returns {
+		next.host = next.id % numHosts
+	}
 	next.redirect = false // a second request would count against the rate
 	c.clients, c.results = append(c.clients, next), append(c.results, result{})
 	c.startClient(&c.running, next)

@@ -2,10 +2,7 @@
 
 package backends
 
-import (
-	"slices"
-	"time"
-)
+import "time"
 
 // checkChoice checks that b is the right backend for the next client of a complement (load-balancing.md, "Policies").
 // That includes using the first backend again after its illness or its drain.
@@ -105,9 +102,7 @@ func (b *backend) checkSticky(m marker) {
 
 // checkBackup follows load-balancing.md: a backup is used only when the others are down. Being full is no reason.
 func (b *backend) checkBackup(m marker) {
-	waitsInListenQueue := b.Is("workers", "serial") && b.Is("option", "probe", "tls") // a probe, or a TLS handshake
-	mayAllTimeOut := (b.Is("listen-queue", "short") || waitsInListenQueue) && slices.ContainsFunc(b.results, result.wasDelayed)
-	mayAllBeOut := !b.isOver && (b.Is("event", "drain-all") || mayAllTimeOut)
+	mayAllBeOut := !b.isOver && (b.Is("event", "drain-all") || b.mayTimeOut())
 	if b == b.backup && !mayAllBeOut {
 		b.w.Failf("needless-backup", "%v reaches the backup, although two replicas are healthy", m)
 	}
@@ -117,7 +112,8 @@ func (b *backend) checkBackup(m marker) {
 func (b *backend) checkNotDrained(m marker) {
 	r := b.results[m.id]
 	isLatest := m.attempt == r.attempts-1
-	if !b.drainedAt.IsZero() && isLatest && r.attemptAt.After(b.drainedAt) {
+	isKept := b.isHomeOf(m) && b.Is("cookie", "kept-by-drains")
+	if !b.drainedAt.IsZero() && !isKept && isLatest && r.attemptAt.After(b.drainedAt) {
 		b.w.Failf("drain-ignored", "%v has come after the drain of %s, and reaches it", m, backendName(b.index))
 	}
 }

@@ -24,6 +24,8 @@ type result struct {
 	err  error         // of its last attempt
 	wait time.Duration // from its arrival to its response or its last error
 
+	home *backend // to which the cookie of its latest request pins it, or nil
+
 	isDiverted bool // see backend.relievesPrimary
 	// Its latest request has met a backend that fails fast, or has been delayed until after the recovery.
 	wasRefused, wasSpared bool
@@ -188,8 +190,9 @@ func (m marker) method() string {
 }
 
 // head returns the request head without its empty line.
-func (m marker) head(path string) []byte {
-	return fmt.Appendf(nil, "%s %s HTTP/1.1\r\nHost: %s\r\nX-Padding: %s\r\n%s: %v\r\n", m.method(), path, gatewayAddr, m.padding(), removedHeader, m)
+func (c *clientConn) head(path string) []byte {
+	return fmt.Appendf(nil, "%s %s HTTP/1.1\r\nHost: %s\r\nX-Padding: %s\r\n%s: %v\r\n%s",
+		c.method(), path, gatewayAddr, c.padding(), removedHeader, c.marker, c.cookieLine())
 }
 
 func (c *clientConn) runRequest(path string) error {
@@ -233,5 +236,6 @@ func (c *clientConn) roundTrip(request []byte) (*http.Response, error) {
 	if padding := response.Header.Get("X-Padding"); padding != c.padding() && (padding != "" || response.StatusCode == http.StatusOK) {
 		c.trial.w.Failf("foreign-bytes", "the response to %v has the padding %.40q", c.marker, padding)
 	}
+	c.checkPin(response)
 	return response, nil
 }

@@ -160,6 +160,8 @@ func (r *trial) properties() string {
 	add(r.Is("checks", "tuned"), "kz:connect.probe.failures", r.checksInARow())
 	add(r.Is("checks", "tuned"), "kz:connect.probe.passes", r.checksInARow())
 	add(r.Is("hold", "on"), "kz:connect.retry.duration", holdTime)
+	add(!r.Is("cookie", "off"), "kz:connect.cookie", cookieName)
+	add(r.Is("cookie", "moved-by-drains"), "kz:connect.drain.sessions", "move")
 	add(r.Is("option", "buffer"), "kz:request.buffer", "64k")
 	add(r.Is("session", "grace"), "kz:client.grace", "2 s")
 	add(r.Is("session", "grace"), "kz:client.window", "96k")

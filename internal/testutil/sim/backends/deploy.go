@@ -48,14 +48,18 @@ func (c *complement) restart(backends ...*backend) {
 	for _, b := range backends {
 		c.w.Notef("%s stops for a deploy", backendName(b.index))
 		b.process.Kill()
+		b.isDeploying = true
+		defer func() { b.isDeploying = false }()
 	}
 	time.Sleep(promptDelay)
 	first := len(c.clients)
+	c.returns = !c.Is("cookie", "off")
 	for range outageSeconds {
 		next := time.Now().Add(time.Second)
 		c.send(c.chooseProtocol(c.random))
 		time.Sleep(time.Until(next))
 	}
+	c.returns = false
 	for _, b := range backends {
 		time.Sleep(startGap)
 		c.w.Notef("%s listens again", backendName(b.index))

@@ -56,7 +56,7 @@ func (r *trial) drain(index int, request map[string]any, duration time.Duration)
 	time.Sleep(duration)
 	b.drainedAt = time.Time{}
 	// The command acts at once, but its response waits for a probe, and may come during the next drain.
-	time.AfterFunc(2*promptDelay, func() { b.isDraining = false })
+	time.AfterFunc(2*promptDelay, func() { b.isDraining, b.undrainedAt = false, time.Now() })
 	r.checkAccepted(r.gateway.Admin(http.MethodPost, "/api/v1/backends/undrain", map[string]any{"backEnd": uri}, nil))
 }
 

@@ -31,6 +31,8 @@ var Family = scenario.Family{
 		// tuned sets all options of kz:connect.probe, and connect-only sets just an interval. hold is kz:connect.retry.duration.
 		{Name: "checks", Values: []string{"default", "tuned", "connect-only"}},
 		{Name: "hold", Values: []string{"off", "on"}},
+		// The gateway's own sticky cookie, with which some clients return, and kz:connect.drain.sessions.
+		{Name: "cookie", Values: []string{"off", "kept-by-drains", "moved-by-drains"}},
 
 		// How the backends restart after the traffic.
 		{Name: "deploy", Values: []string{"none", "together", "rolling"}},
@@ -40,6 +42,7 @@ var Family = scenario.Family{
 		{When: "replicas=in-order pool=backup", Reason: "the standbys are the backups of this policy"},
 		{When: "client=get,post,tcp limit=handshakes", Reason: "only WebSockets have handshakes"},
 		{When: "client=get,post,tcp session!=plain", Reason: "only WebSockets are resumed or handed over"},
+		{When: "client=tcp cookie!=off", Reason: "TCP has no cookies"},
 		{When: "client=tcp resend!=default", Reason: "TCP has no statuses"},
 		{When: "client=tcp option=headers,probe", Reason: "these options need HTTP"},
 		{When: "client=websocket resend=redirects", Reason: "a proxy follows no redirects for a forwarded handshake"},

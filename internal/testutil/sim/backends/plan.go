@@ -67,6 +67,7 @@ type client struct {
 	chunked   bool
 	redirect  bool // a backend that redirects does so for this client
 	isHeld    bool // see heldClient
+	returns   bool // it shares the cookies of its host
 
 	paddingBytes, requestBytes, responseBytes int
 
@@ -105,7 +106,7 @@ func newPlan(s scenario.Scenario) *plan {
 	}
 	for id, arrival := range p.arrivals(r) {
 		c := p.newClient(r, id)
-		c.arrival = arrival
+		c.arrival, c.returns = arrival, !p.Is("cookie", "off") && id%returningEvery == 0
 		p.chooseBehavior(r, c)
 		p.clients = append(p.clients, c)
 	}

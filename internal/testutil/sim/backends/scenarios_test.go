@@ -37,3 +37,7 @@ func TestPacingKeepsNoClientOfAFrozenPrimaryFromItsStandby(t *testing.T) {
 func TestStickyResumableHandshakeMovesWhenItsBackendDies(t *testing.T) {
 	passes(t, "backends 932238068 client=forwarded-websocket traffic=steady replicas=hash illness=restarts session=grace")
 }
+
+func TestHeldUserOfAServiceWithHandoverWaitsForItsOwnBackend(t *testing.T) {
+	passes(t, "backends 211511649 client=forwarded-websocket replicas=round-robin session=handover hold=on cookie=kept-by-drains deploy=together")
+}

@@ -50,6 +50,7 @@ type trial struct {
 	isOver    bool             // the plan has been played, and the backends are healthy and parallel
 	held      []*heldClient    // see checkPool
 	homes     map[int]*backend // by client host; see checkSticky
+	pins      [numHosts]pin    // by client host
 	excuses   scenario.Outcome // only its exceptions are used
 }
 
