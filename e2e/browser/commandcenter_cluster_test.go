@@ -243,14 +243,16 @@ func (m *madeUp) Services() (list []api.Service) {
 	quotes.AddFailure(502, "other", "no response from the backend: "+chrome.HostileUser, 120)
 	for i, uri := range quotes.Connects {
 		b := api.Target{URI: uri, State: "active", Sessions: (int(open["quotes"]) + i) / 2}
-		if m.drained[uri] {
+		if m.drained[api.AddressOf(uri)] {
 			b.State, b.Reason = "drained", "drained by an operator"
 		}
 		quotes.BackEnds = append(quotes.BackEnds, b)
 	}
 	add("quotes", "proxy", quotes)
 	add("news", "broadcast", api.Service{Connects: []string{"tcp://news.internal:7100"}, Balances: []string{"wss://gateway.example.com/news"}})
-	add("wiki", "http.proxy", api.Service{Accepts: []string{"https://" + host + "/wiki"}, Connects: []string{"http://wiki.internal/"}})
+	wiki := api.Service{Accepts: []string{"https://" + host + "/wiki"}, Connects: []string{"http://quotes-2.internal:7000/wiki/"}}
+	wiki.BackEnds = []api.Target{{URI: wiki.Connects[0], State: quotes.BackEnds[1].State}}
+	add("wiki", "http.proxy", wiki)
 	if m.index == 1 && !m.stopped["news"] {
 		s := &list[2]
 		s.State, s.Reason = "withdrawn", "its backend is down"
@@ -404,7 +406,7 @@ func (m *madeUp) UndrainBackEnd(uri, _ string) (string, error) { return "", m.dr
 func (m *madeUp) drain(uri string, drained bool) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.drained[uri] = drained
+	m.drained[api.AddressOf(uri)] = drained
 	return nil
 }
 

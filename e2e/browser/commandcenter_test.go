@@ -167,6 +167,17 @@ func TestWithChromiumCommandCenter(t *testing.T) {
 		chrome.Do(t, ctx, "take it back", chromedp.Click(first+" [data-test=undrain]"))
 		chrome.Until(t, ctx, `document.querySelectorAll('main [data-test=undrain]').length === 0`)
 	})
+	t.Run("drain a server in every service", func(t *testing.T) {
+		last := "main [data-test=back-ends] tbody tr:last-child"
+		for _, step := range []struct{ button, note string }{{"drain", "gets no new clients"}, {"undrain", "gets clients again"}} {
+			chrome.Do(t, ctx, "ask", chromedp.Click(last+" [data-test="+step.button+"]"))
+			chrome.Until(t, ctx, chrome.Shows("[data-test=dialog]", "uses quotes-2.internal:7000, and so also in wiki"))
+			chrome.Do(t, ctx, "confirm", chromedp.Click("[data-test=confirm]"))
+			chrome.Until(t, ctx, chrome.Shows("[data-test=note]", step.note))
+			chrome.Until(t, ctx, chrome.Shows("[data-test=note]", "applies to services quotes and wiki"))
+		}
+		chrome.Until(t, ctx, `document.querySelectorAll('main [data-test=undrain]').length === 0`)
+	})
 	t.Run("the member that answers dies", func(t *testing.T) {
 		address.leadTo(c.members[1])
 		address.CloseClientConnections()

@@ -4,27 +4,31 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
 	"net/http"
 	"net/netip"
-	"net/url"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/kzfast/kzfast/internal/admin/access"
 	"github.com/kzfast/kzfast/internal/admin/api"
 	"github.com/kzfast/kzfast/internal/util/unixsock"
 )
 
+// A backendChange is the body of a request to drain or undrain a backend.
+type backendChange struct {
+	BackEnd  string `json:"backEnd"`
+	Service  string `json:"service,omitempty"`
+	Deadline string `json:"deadline,omitempty"` // only for a drain
+	Force    bool   `json:"force,omitempty"`    // only for a drain
+}
+
 // drainBackend handles a request to drain a backend. It drains the backend on every member that uses it, since
 // restarting the backend affects them all, unless the query parameter "member" selects one member. For a host-local
 // backend such as localhost, members on other hosts are skipped.
 func (s steering) drainBackend(r *http.Request) (any, error) {
-	var req struct {
-		BackEnd  string `json:"backEnd"`
-		Service  string `json:"service,omitempty"`
-		Deadline string `json:"deadline,omitempty"`
-		Force    bool   `json:"force,omitempty"`
-	}
+	var req backendChange
 	if err := api.ReadBody(r, &req); err != nil {
 		return nil, err
 	}
@@ -32,24 +36,24 @@ func (s steering) drainBackend(r *http.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	req.BackEnd = s.o.Steering.BackEnd(req.BackEnd)
-	users, err := s.usersOf(r, req.BackEnd, req.Service, false)
+	scope, err := s.scopeOf(r, req.BackEnd, req.Service, false)
 	if err != nil {
 		return nil, err
 	}
+	req.BackEnd = scope.target
 	what, then := "drain back end "+req.BackEnd, "its current clients stay connected"
 	if deadline > 0 {
 		what, then = fmt.Sprintf("%s within %v", what, deadline), fmt.Sprintf("its current clients reconnect within %v", deadline)
 	}
-	replies := s.changeEach(r, users.self, users.others, req, what, func() (api.Done, error) {
-		return api.Done{Text: req.BackEnd + " gets no new clients; " + then, BackEnd: req.BackEnd}, s.o.Steering.DrainBackEnd(req.BackEnd, req.Service, deadline, req.Force)
+	replies := s.changeIn(r, scope, req, what, func() (api.Done, error) {
+		return api.Done{Text: req.BackEnd + " gets no new clients; " + then}, s.o.Steering.DrainBackEnd(req.BackEnd, req.Service, deadline, req.Force)
 	})
 	// Only the member that the operator called publishes the drain to the cluster, because only that member knows that
 	// no other member refused it.
 	if s.isShared(r, req.BackEnd) && access.Operator(r.Context()).Via != api.ViaMember && isAgreed(replies) {
 		s.o.Steering.SharedDrains().ShareDrain(req.BackEnd, req.Service, deadline)
 	}
-	return sum(replies)
+	return scope.describe(r, replies, true)
 }
 
 // undrainBackend reverses drainBackend, on the same members.
@@ -61,14 +65,14 @@ func (s steering) undrainBackend(r *http.Request) (any, error) {
 	if err := api.ReadBody(r, &req); err != nil {
 		return nil, err
 	}
-	req.BackEnd = s.o.Steering.BackEnd(req.BackEnd)
-	users, err := s.usersOf(r, req.BackEnd, req.Service, true)
+	scope, err := s.scopeOf(r, req.BackEnd, req.Service, true)
 	if err != nil {
 		return nil, err
 	}
-	replies := s.changeEach(r, users.self, users.others, req, "undrain back end "+req.BackEnd, func() (api.Done, error) {
+	req.BackEnd = scope.target
+	replies := s.changeIn(r, scope, backendChange{BackEnd: req.BackEnd, Service: req.Service}, "undrain back end "+req.BackEnd, func() (api.Done, error) {
 		down, err := s.o.Steering.UndrainBackEnd(req.BackEnd, req.Service)
-		done := api.Done{Text: req.BackEnd + " gets clients again", BackEnd: req.BackEnd, Down: down != ""}
+		done := api.Done{Text: req.BackEnd + " gets clients again", Down: down != ""}
 		if done.Down {
 			done.Text = req.BackEnd + " is undrained, but down: " + down
 		}
@@ -79,7 +83,36 @@ func (s steering) undrainBackend(r *http.Request) (any, error) {
 	if s.isShared(r, req.BackEnd) && slices.ContainsFunc(replies, succeeded) {
 		s.o.Steering.SharedDrains().ShareUndrain(req.BackEnd, req.Service)
 	}
-	return sum(replies)
+	return scope.describe(r, replies, false)
+}
+
+// changeIn has a drain or undrain done by the members in scope. A member that runs release 1.9.0 finds no backend by
+// its host and port, and gets a request for each of its URIs instead.
+func (s steering) changeIn(r *http.Request, scope *drainScope, req backendChange, what string, do func() (api.Done, error)) []reply[api.Done] {
+	replies := s.changeEach(r, scope.self, scope.members, req, what, do)
+	var repeats sync.WaitGroup
+	for i := range replies {
+		a := &replies[i]
+		if uris := scope.urisAt[a.member]; api.IsAddress(scope.target) && len(uris) > 0 && hasStatus(a.err, http.StatusNotFound) {
+			repeats.Go(func() { a.value, a.err = s.changeURIs(r, a.member, req, uris) })
+		}
+	}
+	repeats.Wait()
+	return replies
+}
+
+// changeURIs sends req to a member once for each of uris, and stops at the first error.
+func (s steering) changeURIs(r *http.Request, member string, req backendChange, uris []string) (result api.Done, err error) {
+	for _, req.BackEnd = range uris {
+		var done api.Done
+		if err := s.askSafely(r.Context(), member, asked(r, req), &done); err != nil {
+			return api.Done{}, err
+		}
+		if !result.Down {
+			result = done
+		}
+	}
+	return result, nil
 }
 
 // isShared reports whether a request is meant for the whole cluster, future members included.
@@ -92,85 +125,23 @@ func succeeded(a reply[api.Done]) bool { return a.err == nil }
 
 // isAgreed reports whether at least one member has made a change, and none has refused it.
 func isAgreed(replies []reply[api.Done]) bool {
-	return slices.ContainsFunc(replies, succeeded) && !slices.ContainsFunc(replies, func(a reply[api.Done]) bool {
-		p, ok := errors.AsType[*api.Problem](a.err)
-		return ok && p.Status == http.StatusConflict
-	})
+	return slices.ContainsFunc(replies, succeeded) &&
+		!slices.ContainsFunc(replies, func(a reply[api.Done]) bool { return hasStatus(a.err, http.StatusConflict) })
 }
 
-// backendUsers are the members that use a backend.
-type backendUsers struct {
-	self   bool
-	others []api.Member
+func hasStatus(err error, status int) bool {
+	p, ok := errors.AsType[*api.Problem](err)
+	return ok && p.Status == status
 }
 
-// usersOf returns the members that use uri, which names a backend or one of its addresses. If service is not empty,
-// only that service counts. With orGone, this member is also included if uri is a drained address that is no longer in
-// DNS.
-func (s steering) usersOf(r *http.Request, uri, service string, orGone bool) (users backendUsers, err error) {
-	self, others, err := s.scope(r, "all")
-	if err != nil {
-		return users, err
-	}
-	if r.URL.Query().Get("member") == "" && isHostLocal(uri) {
-		others = s.onThisHost(r.Context(), others)
-	}
-	var known []string
-	found := false
-	uses := func(list []api.Service) (one bool) {
-		for _, v := range list {
-			for _, b := range v.BackEnds {
-				if _, ok := b.Find(uri); ok && (service == "" || service == v.Name) {
-					one, found = true, true
-				}
-				for _, a := range b.Rows() {
-					known = append(known, a.URI+" of "+v.Name)
-				}
-			}
-		}
-		return one
-	}
-	drains := s.o.Steering.SharedDrains()
-	users.self = self && (uses(s.o.Services.Services()) || orGone && drains != nil && drains.WasDrained(uri))
-	if self && !users.self && drains != nil {
-		drains.Discover(uri, service)
-		users.self = uses(s.o.Services.Services())
-	}
-	replies := ask[api.List[api.Service]](r.Context(), s.others, others, question{method: http.MethodGet, path: pathOf("services")})
-	for i, a := range replies {
-		if uses(a.value.Items) || a.err != nil { // an unreachable member is included, so that it is reported as missing
-			users.others = append(users.others, others[i])
-		}
-	}
-	if !found && !users.self {
-		return users, unknownBackend(uri, service, known)
-	}
-	return users, nil
-}
-
-func unknownBackend(uri, service string, known []string) error {
-	p := &api.Problem{Status: http.StatusNotFound, Title: "no service has the backend " + uri, Detail: "no service has a backend"}
-	if service != "" {
-		p.Title = "service " + service + " has no backend " + uri
-	}
-	if len(known) > 0 {
-		slices.Sort(known)
-		p.Detail = "there are " + strings.Join(slices.Compact(known), ", ")
-	}
-	return p
-}
-
-// isHostLocal reports whether a URI refers to a different backend on each host.
-func isHostLocal(uri string) bool {
-	if unixsock.InURI(uri) {
+// isHostLocal reports whether the target of a drain refers to a different backend on each host.
+func isHostLocal(target string) bool {
+	if unixsock.InURI(target) || strings.HasPrefix(target, "pipe://") {
 		return true
 	}
-	u, err := url.Parse(uri)
-	if err != nil {
-		return false
-	}
-	a, err := netip.ParseAddr(u.Hostname())
-	return u.Scheme == "pipe" || u.Hostname() == "localhost" || err == nil && a.IsLoopback()
+	host, _, _ := net.SplitHostPort(api.AddressOf(target))
+	a, err := netip.ParseAddr(host)
+	return host == "localhost" || err == nil && a.IsLoopback()
 }
 
 // onThisHost filters members down to those that run on this member's host.

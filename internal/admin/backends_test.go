@@ -33,10 +33,10 @@ func TestBackEndIsDrainedByItsUsers(t *testing.T) {
 			by            [3]bool
 		}{
 			{`POST backends/drain {"backEnd":"ws://b:80/","service":"chat","deadline":"5m","force":true}`, "drain ws://b:80/chat5m0s true", [3]bool{0: true, 2: true}},
-			{`POST backends/drain?member=member-3 {"backEnd":"ws://b:80/"}`, "drain ws://b:80/0s false", [3]bool{2: true}},
-			{`POST backends/undrain {"backEnd":"ws://c:80/"}`, "undrain ws://c:80/", [3]bool{1: true}},
-			{`POST backends/drain {"backEnd":"ws://localhost:90/"}`, "drain ws://localhost:90/0s false", [3]bool{0: true}},
-			{`POST backends/undrain?member=all {"backEnd":"ws://localhost:90/"}`, "undrain ws://localhost:90/", [3]bool{0: true, 1: true}},
+			{`POST backends/drain?member=member-3 {"backEnd":"ws://b:80/"}`, "drain b:800s false", [3]bool{2: true}},
+			{`POST backends/undrain {"backEnd":"ws://c:80/"}`, "undrain c:80", [3]bool{1: true}},
+			{`POST backends/drain {"backEnd":"ws://localhost:90/"}`, "drain localhost:900s false", [3]bool{0: true}},
+			{`POST backends/undrain?member=all {"backEnd":"ws://localhost:90/"}`, "undrain localhost:90", [3]bool{0: true, 1: true}},
 		} {
 			var d api.Done
 			if code := g.ask(c.request, &d); code != http.StatusOK || d.Text == "" || d.BackEnd == "" || len(d.Missing) > 0 {
@@ -140,7 +140,7 @@ func TestUndrainedBackEndIsDown(t *testing.T) {
 		})
 		var d api.Done
 		g.ask(`POST backends/undrain {"backEnd":"ws://b:80/"}`, &d)
-		if !d.Down || d.Text != "ws://b:80/ is undrained, but down: connection refused" {
+		if !d.Down || d.Text != "b:80 is undrained, but down: connection refused" {
 			t.Errorf("%+v", d)
 		}
 	})

@@ -129,6 +129,11 @@ func TestBackEndIsNamedAsItIsWritten(t *testing.T) {
 		"ws://chat/?key=geheim":      "ws://chat:80/?key=(secret)",
 		"ws://chat:80/?key=(secret)": "ws://chat:80/?key=(secret)",
 		"tls://broker:5671":          "ssl://broker:5671",
+		"App:3000":                   "app:3000",
+		" 10.0.0.7:3000/ ":           "10.0.0.7:3000",
+		"[0::1]:3000":                "[::1]:3000",
+		"redis://cache:6379":         "cache:6379",
+		"app:3000/api":               "app:3000/api",
 		"nonsense":                   "nonsense",
 	} {
 		if got := (*steering)(nil).BackEnd(typed); got != want {

@@ -92,7 +92,9 @@ func (l *services) drainable() []backenddrain.Backend {
 			continue
 		}
 		for _, b := range s.backends.List {
-			list = append(list, backenddrain.Backend{Backend: b.Backend, Service: s.conf.Name, ListedAs: b.ListedAs(), AddressURI: b.AddressURI, CloseIdle: run.CloseIdle})
+			list = append(list, backenddrain.Backend{
+				Backend: b.Backend, Service: s.conf.Name, ListedAs: b.ListedAs(), Transport: b.Transport(), AddressURI: b.AddressURI, CloseIdle: run.CloseIdle,
+			})
 		}
 	}
 	return list

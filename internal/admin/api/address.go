@@ -33,22 +33,32 @@ type PinnedSessions struct {
 }
 
 // NamesAddress reports whether typed, an operator's input, refers to the [Address] with the given uri. The operator may
-// leave out the path.
+// leave out the path, or the scheme and the path.
 func NamesAddress(typed, uri string) bool {
 	isRoot := strings.HasSuffix(typed, "/") && strings.Count(typed, "/") == 3
-	return typed == uri || isRoot && strings.HasPrefix(uri, typed)
+	return typed == uri || isRoot && strings.HasPrefix(uri, typed) || IsAddress(typed) && typed == AddressOf(uri)
 }
 
 // Rows returns the table rows for a backend: one for the backend as a whole, then one for each of its addresses.
-func (t *Target) Rows() []Address {
-	whole := Address{URI: t.URI, State: t.State, Reason: t.Reason, Sessions: t.Sessions, Sent: t.Sent, LastMinute: t.LastMinute, Pinned: t.Pinned}
-	return append([]Address{whole}, t.Addresses...)
+func (t *Target) Rows() []Address { return append([]Address{t.whole()}, t.Addresses...) }
+
+func (t *Target) whole() Address {
+	return Address{URI: t.URI, State: t.State, Reason: t.Reason, Sessions: t.Sessions, Sent: t.Sent, LastMinute: t.LastMinute, Pinned: t.Pinned}
 }
 
-// Find returns the entry of [Target.Rows] that uri refers to: the backend itself, or one of its addresses.
-func (t *Target) Find(uri string) (row Address, ok bool) {
-	for i, a := range t.Rows() {
-		if a.URI == uri || i > 0 && NamesAddress(uri, a.URI) {
+// hasAddress reports whether address is in the URI of the backend, or is that of its transport.
+func (t *Target) hasAddress(address string) bool {
+	return IsAddress(address) && (address == AddressOf(t.URI) || address == t.Transport)
+}
+
+// Find returns the entry of [Target.Rows] that the target of a drain refers to: the backend itself, or one of its
+// addresses.
+func (t *Target) Find(target string) (row Address, ok bool) {
+	if target == t.URI || t.hasAddress(target) {
+		return t.whole(), true
+	}
+	for _, a := range t.Addresses {
+		if NamesAddress(target, a.URI) {
 			return a, true
 		}
 	}

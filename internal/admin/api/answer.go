@@ -31,7 +31,12 @@ type Done struct {
 	Count int    `json:"count,omitempty"` // of sessions closed, or that would be
 	// BackEnd is the URI of the one that was changed, as the services list it.
 	BackEnd string `json:"backEnd,omitempty"`
-	Down    bool   `json:"down,omitempty"` // it was undrained, but failed the probe of a member
+	// Address is set if the change applies to every backend with this host and port, or this Unix socket.
+	Address string `json:"address,omitempty"`
+	// Services are those whose backend was changed. OtherServices have the same server, and were left as they were.
+	Services      []string `json:"services,omitempty"`
+	OtherServices []string `json:"otherServices,omitempty"`
+	Down          bool     `json:"down,omitempty"` // it was undrained, but failed the probe of a member
 	// LetsCallsFinish says that a member drains with kz:drain.mode finish.
 	LetsCallsFinish bool `json:"letsCallsFinish,omitempty"`
 	// LingerMs is how long such a member goes on accepting new clients.

@@ -38,6 +38,7 @@ type Target struct {
 	LastMinute BackEndTraffic  `json:"lastMinute,omitzero"`
 	Pinned     *PinnedSessions `json:"pinned,omitempty"`
 	Addresses  []Address       `json:"addresses,omitempty"` // if its host is a name
+	Transport  string          `json:"transport,omitempty"` // the address that is dialed, if the URI has another
 }
 
 // A Question is about a client that is not there yet.

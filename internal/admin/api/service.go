@@ -11,6 +11,7 @@ type Service struct {
 	Name        string    `json:"name"`
 	Type        string    `json:"type"`
 	Pool        string    `json:"pool,omitempty"` // the named pool that it is or uses; only the pool has BackEnds
+	Parent      string    `json:"parent,omitempty"` // the http.proxy whose WebSockets it carries, and whose backends it shares
 	Accepts     []string  `json:"accepts"`
 	Connects    []string  `json:"connects,omitempty"`
 	Balances    []string  `json:"balances,omitempty"`

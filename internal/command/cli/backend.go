@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"net/http"
 	"net/url"
 	"time"
@@ -34,7 +35,7 @@ func backendURIs(g *gateway) (uris []string) {
 // validate rejects flags that require --backend when it is missing.
 func (b *backendTarget) validate() error {
 	if b.service != "" && b.uri == "" {
-		return fail(Usage, "--service %s needs --backend URI", b.service)
+		return fail(Usage, "--service %s needs --backend", b.service)
 	}
 	return nil
 }
@@ -59,7 +60,7 @@ func (t *talk) drainBackend(b *backendTarget, deadline time.Duration, force, wai
 	return t.waitDrained(b, uri)
 }
 
-// changeBackend sends the request, and returns the URI under which services list the backend. It fails if any member
+// changeBackend sends the request, and returns the address or the URI that was changed. It fails if any member
 // did not apply the change, because restarting the backend would then disconnect clients.
 func (t *talk) changeBackend(b *backendTarget, action string, req backendChange) (uri string, err error) {
 	q := url.Values{}
@@ -82,5 +83,5 @@ func (t *talk) changeBackend(b *backendTarget, action string, req backendChange)
 	if err == nil && len(done.Missing) > 0 {
 		err = errNo
 	}
-	return done.BackEnd, err
+	return cmp.Or(done.Address, done.BackEnd), err
 }

@@ -3,6 +3,7 @@ package cli
 import (
 	"fmt"
 	"net/url"
+	"slices"
 	"time"
 
 	"github.com/kzfast/kzfast/internal/admin/api"
@@ -14,7 +15,7 @@ const quietTime = time.Minute
 
 // A drainWait tracks a drained backend until it is no longer in use.
 type drainWait struct {
-	uri, service string
+	uri, service string // uri may be an address; see api.IsAddress
 	configured   bool   // uri names a configured backend, rather than an address, which is listed only while it has clients
 	requests     uint64 // requests from sticky sessions at the last update
 	lastUsed     time.Time
@@ -23,27 +24,28 @@ type drainWait struct {
 // update returns a progress message for the drain, given the current list of services, and reports whether the wait is
 // over.
 func (w *drainWait) update(l api.List[api.Service], now time.Time) (text string, done bool, err error) {
+	reached, others := api.FindUses(l.Items, w.uri, w.service)
 	var (
-		listed, drained bool
-		connections     int
-		requests        uint64
-		pinned          *api.PinnedSessions
+		drained  []api.Use
+		requests uint64
+		pinned   *api.PinnedSessions
 	)
-	for _, s := range l.Items {
-		for _, b := range s.BackEnds {
-			a, ok := b.Find(w.uri)
-			if !ok || w.service != "" && w.service != s.Name {
-				continue
-			}
-			listed, w.configured = true, w.configured || b.URI == w.uri
-			if a.State == "drained" {
-				drained, connections = true, connections+a.Sessions
-			}
-			if a.Pinned != nil {
-				pinned, requests = a.Pinned, requests+a.Pinned.Requests
-			}
+	for _, u := range reached {
+		w.configured = w.configured || u.Row.URI == u.Backend.URI
+		if u.Row.State == "drained" {
+			drained = append(drained, u)
+		}
+		if u.Row.Pinned != nil {
+			pinned, requests = u.Row.Pinned, requests+u.Row.Pinned.Requests
 		}
 	}
+	// The drain may be meant for only some members, as that of a loopback address is.
+	isElsewhere := func(u api.Use) bool {
+		return !slices.ContainsFunc(drained, func(v api.Use) bool { return v.Service.Member == u.Service.Member })
+	}
+	listed, connections := len(reached) > 0, api.Connections(drained)
+	undrained := slices.DeleteFunc(reached, func(u api.Use) bool { return u.Row.State == "drained" || isElsewhere(u) })
+	busy := slices.DeleteFunc(others, func(u api.Use) bool { return u.Row.Sessions == 0 || isElsewhere(u) })
 	if w.lastUsed.IsZero() || requests != w.requests || connections > 0 {
 		w.lastUsed, w.requests = now, requests
 	}
@@ -51,8 +53,13 @@ func (w *drainWait) update(l api.List[api.Service], now time.Time) (text string,
 	case len(l.Missing) > 0, connections > 0:
 	case !listed && w.configured:
 		return "", true, fail(No, "%s is not configured any more, and may still have clients", uri)
-	case listed && !drained:
+	case listed && len(drained) == 0:
 		return "", true, fail(No, "%s accepts clients again", uri)
+	case len(undrained) > 0:
+		return "", true, fail(No, "%s accepts clients again in %s", uri, clean(api.NameServices(undrained)))
+	case pinned == nil && len(busy) > 0:
+		return fmt.Sprintf("the connections of %s have ended, but the server still has %s from %s",
+			clean(api.NameServices(drained)), count(api.Connections(busy), "connection"), clean(api.NameServices(busy))), true, nil
 	case pinned == nil:
 		return uri + " has no connections left", true, nil
 	case !pinned.Until.IsZero():

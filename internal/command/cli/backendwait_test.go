@@ -34,3 +34,29 @@ func TestWaitForADrainCountsStickySessions(t *testing.T) {
 		}
 	}
 }
+
+func TestWaitForADrainCountsEveryService(t *testing.T) {
+	list := func(chatState string, chatSessions int) api.List[api.Service] {
+		return api.List[api.Service]{Items: []api.Service{
+			{Member: "a", Name: "api", BackEnds: []api.Target{{URI: "http://127.0.0.1:3000/api/", State: "drained"}}},
+			{Member: "a", Name: "chat", BackEnds: []api.Target{{URI: "ws://127.0.0.1:3000/ws", State: chatState, Sessions: chatSessions}}},
+			{Member: "on another host", Name: "chat", BackEnds: []api.Target{{URI: "ws://127.0.0.1:3000/ws", State: "active", Sessions: 9}}},
+		}}
+	}
+	for _, c := range []struct {
+		target string
+		list   api.List[api.Service]
+		want   string
+	}{
+		{"127.0.0.1:3000", list("drained", 6), "6 connections left false <nil>"},
+		{"127.0.0.1:3000", list("drained", 0), "127.0.0.1:3000 has no connections left true <nil>"},
+		{"127.0.0.1:3000", list("active", 6), " true 127.0.0.1:3000 accepts clients again in service chat"},
+		{"http://127.0.0.1:3000/api/", list("active", 6), "the connections of service api have ended, but the server still has 6 connections from service chat true <nil>"},
+	} {
+		w := drainWait{uri: c.target}
+		text, done, err := w.update(c.list, time.Now())
+		if got := fmt.Sprintf("%s %v %v", text, done, err); got != c.want {
+			t.Errorf("%s: got %q, want %q", c.target, got, c.want)
+		}
+	}
+}

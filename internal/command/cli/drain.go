@@ -35,9 +35,13 @@ gradually with code 1012 and reconnect. This also applies with kz:handover, beca
 backend has not acknowledged their messages: to keep such clients connected, omit
 --deadline and restart the backend, which then hands them over.
 
-To drain one replica behind a name, write its address in the URI. Members with a cluster
-key pass a drain on to those that start later. With kz:connect.drain.sessions keep, sticky
-sessions stay until --deadline; without one, --wait ends once they are idle for a minute.`,
+A host and port, such as 10.0.0.7:3000 or http://10.0.0.7:3000/, is drained in every service
+that uses it, also if it is one address of a DNS name. A URI with a longer path is drained
+only where it is a backend, and the output names the services that still use the server.
+
+Members with a cluster key pass a drain on to those that start later. With
+kz:connect.drain.sessions keep, sticky sessions stay until --deadline; without one, --wait
+ends once they are idle for a minute.`,
 		Args: cobra.NoArgs,
 	}, func(t *talk, _ []string) error {
 		if deadline < 0 {
@@ -78,7 +82,7 @@ sessions stay until --deadline; without one, --wait ends once they are idle for 
 	f.BoolVar(&wait, "wait", false, "wait until no session is left; with kz:drain.mode finish, at most until just after the deadline")
 	f.BoolVar(&force, "force", false, "drain even the last member or backend that accepts clients")
 	c.memberFlag(&target.member, "`member` to drain (default: the local one); with --backend: apply to this member only, or all")
-	c.backendFlags(&target, "drain the backend with this `URI`, as written in the configuration or the Command Center")
+	c.backendFlags(&target, "drain this `backend`: a host and port in every service, or a URI with a path")
 	return c.Command
 }
 
@@ -151,6 +155,6 @@ func newUndrain(o Options) *cobra.Command {
 		return t.do(http.MethodPost, "members/"+url.PathEscape(m.ID)+"/undrain", nil, nil)
 	})
 	c.memberFlag(&target.member, "`member` to undrain (default: the local one); with --backend: apply to this member only, or all")
-	c.backendFlags(&target, "undrain the backend with this `URI`")
+	c.backendFlags(&target, "undrain this `backend`: a host and port in every service, or a URI with a path")
 	return c.Command
 }

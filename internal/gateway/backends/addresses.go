@@ -44,7 +44,7 @@ func (b *BackEnd) addresses() (list []address) {
 // target describes b and its addresses for the API.
 func (b *BackEnd) target() api.Target {
 	whole := b.whole()
-	t := api.Target{URI: whole.name, Sessions: int(whole.counted.Connections), Sent: whole.counted.Connects[outage.OK]}
+	t := api.Target{URI: whole.name, Transport: b.Transport(), Sessions: int(whole.counted.Connections), Sent: whole.counted.Connects[outage.OK]}
 	t.State, t.Reason = whole.state()
 	var sum upstream.Traffic
 	relayed := b.Relayed()

@@ -4,6 +4,7 @@ import (
 	"net/netip"
 	"slices"
 
+	"github.com/kzfast/kzfast/internal/admin/api"
 	"github.com/kzfast/kzfast/internal/upstream"
 	"github.com/kzfast/kzfast/internal/upstream/outage"
 	"github.com/kzfast/kzfast/internal/util/secrets"
@@ -28,6 +29,14 @@ func (b *BackEnd) ListedAs() string { return b.stats().URI }
 // isDirect reports whether the endpoints of b are real network addresses, rather than placeholders for an internal pipe
 // or a reverse tunnel.
 func (b *BackEnd) isDirect() bool { return !b.reversed && b.carrier.Scheme != "pipe" }
+
+// Transport returns the address that is dialed for b, if a transport option replaces that of its URI, and otherwise "".
+func (b *BackEnd) Transport() string {
+	if address := api.AddressOf(b.carrier.String()); b.isDirect() && address != api.AddressOf(b.uri.String()) {
+		return address
+	}
+	return ""
+}
 
 // AddressURI returns the URI under which operators see one address of b. It returns "" unless b is a host name that
 // could resolve to addr, or the Unix socket addr.

@@ -59,20 +59,44 @@ func (m match) connections() (n int) {
 	return n
 }
 
-// matches returns the backends and addresses that s names. An address matches every host name that might resolve to it,
-// so that it gets no client when it first appears in this member's DNS answers. d.mu must be held.
+// matches returns the backends and addresses that s names, by the rules of [api.FindUses]. An IP address matches every
+// host name that might resolve to it, so that it gets no client when it first appears in this member's DNS answers.
+// d.mu must be held.
 func (d *Drains) matches(s subject) (list []match) {
-	addr := s.addr()
+	addr, addresses := s.addr(), d.addressesOf(s)
 	for i := range d.backends {
 		switch b := &d.backends[i]; {
 		case s.Service != "" && s.Service != b.Service:
-		case s.URI == b.ListedAs:
+		case s.URI == b.ListedAs, slices.ContainsFunc(addresses, b.hasAddress):
 			list = append(list, match{Backend: b})
 		case addr.IsValid() && api.NamesAddress(s.URI, b.AddressURI(addr)):
 			list = append(list, match{b, addr})
 		}
 	}
 	return list
+}
+
+// addressesOf returns the address that s names and, for a host name, those to which it resolves. It returns nil if s
+// names a URI. d.mu must be held.
+func (d *Drains) addressesOf(s subject) []string {
+	if !api.IsAddress(s.URI) {
+		return nil
+	}
+	list := []string{s.URI}
+	for i := range d.backends {
+		if b := &d.backends[i]; b.hasAddress(s.URI) {
+			for _, e := range (match{Backend: b}).endpoints() {
+				if address := api.AddressOf(b.AddressURI(e.Addr)); address != "" && !slices.Contains(list, address) {
+					list = append(list, address)
+				}
+			}
+		}
+	}
+	return list
+}
+
+func (b *Backend) hasAddress(address string) bool {
+	return address == api.AddressOf(b.ListedAs) || address == b.Transport
 }
 
 // A decision pairs a backend or address with the drain command that currently applies to it.

@@ -10,16 +10,23 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/conf"
+	"github.com/kzfast/kzfast/internal/admin/api"
 	"github.com/kzfast/kzfast/internal/upstream"
 	"github.com/kzfast/kzfast/internal/upstream/outage"
 	"github.com/kzfast/kzfast/internal/util/secrets"
 	"github.com/kzfast/kzfast/internal/util/unixsock"
 )
 
-// Normalize returns the URI under which services list the backend that an operator has typed.
+// Normalize returns the URI under which services list the backend that an operator has typed. For a host and port with
+// no scheme, or with one that no backend can have, it returns the canonical address.
 func Normalize(typed string) string {
 	switch u, err := conf.ParseBackend(typed, ""); {
 	case err != nil:
+		if address, path := api.SplitURI(strings.TrimSpace(typed)); path == "" || path == "/" {
+			if u, err := conf.ParseURI("tcp://" + strings.TrimSuffix(address, "/")); err == nil {
+				return u.Authority()
+			}
+		}
 	case conf.SocketURI(u.Scheme, typed) != strings.TrimSpace(typed): // The operator has typed a socket's address, not a backend URI.
 		return unixsock.Prefix + u.Socket
 	default:
@@ -173,7 +180,7 @@ func (d *Drains) WasDrained(uri string) bool {
 func (d *Drains) remembers(uri string) bool {
 	list := d.matches(subject{URI: uri})
 	return len(list) > 0 && !slices.ContainsFunc(list, match.exists) &&
-		slices.ContainsFunc(sorted(d.local, d.shared), func(o order) bool { return o.URI == uri })
+		slices.ContainsFunc(sorted(d.local, d.shared), func(o order) bool { return api.AddressOf(o.URI) == api.AddressOf(uri) })
 }
 
 // ShareDrain publishes a drain to the cluster, so that it also reaches members that are partitioned or start later.

@@ -1,6 +1,7 @@
 // Package backenddrain takes backends and single addresses out of rotation, on one member or in the whole cluster.
 //
-// Each drain or undrain of an operator is an order. The latest order that matches a backend decides its state:
+// Each drain or undrain of an operator is an order. It names a backend's URI, or an address, which stands for every
+// backend that has it. The latest order that matches a backend decides its state:
 //
 //	orders.go    the bounded sets of orders, and how two of them merge
 //	commands.go  what operators do
@@ -8,6 +9,7 @@
 //	evict.go     closing clients by a deadline
 //	lapse.go     ending the drain of a server that is gone
 //	share.go     the exchange with other members
+//	expand.go    orders for a host and port, as release 1.9.0 understands them
 //	snapshot.go  what a new process inherits
 package backenddrain
 
@@ -29,6 +31,7 @@ type Backend struct {
 	*upstream.Backend
 	Service    string
 	ListedAs   string                      // ListedAs is the backend's URI, without secrets.
+	Transport  string                      // Transport is the address that is dialed, if ListedAs has another.
 	AddressURI func(netip.AddrPort) string // AddressURI returns the URI of one address, or "" if the backend cannot have it.
 	CloseIdle  func()                      // CloseIdle closes the service's idle connections to drained endpoints.
 }

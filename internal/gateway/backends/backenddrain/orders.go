@@ -4,11 +4,11 @@ import (
 	"cmp"
 	"maps"
 	"net/netip"
-	"net/url"
 	"slices"
 	"strings"
 	"time"
 
+	"github.com/kzfast/kzfast/internal/admin/api"
 	"github.com/kzfast/kzfast/internal/util/unixsock"
 )
 
@@ -23,7 +23,7 @@ const (
 
 // A subject is the backend or address, and optionally the service, that a drain command names.
 type subject struct {
-	URI     string `json:"uri"`               // URI names a backend or one of its addresses.
+	URI     string `json:"uri"`               // URI names a backend or one of its addresses; see [api.IsAddress].
 	Service string `json:"service,omitempty"` // Service is "" for all services.
 }
 
@@ -32,15 +32,8 @@ func (s subject) addr() netip.AddrPort {
 	if path, ok := strings.CutPrefix(s.URI, unixsock.Prefix); ok {
 		return unixsock.Addr(path)
 	}
-	addr, _ := netip.ParseAddrPort(s.host())
+	addr, _ := netip.ParseAddrPort(api.AddressOf(s.URI))
 	return addr
-}
-
-func (s subject) host() string {
-	if u, err := url.Parse(s.URI); err == nil {
-		return u.Host
-	}
-	return s.URI
 }
 
 // An order is a drain or an undrain. Times are in Unix nanoseconds. Other releases read its JSON, so only add fields.
@@ -130,9 +123,11 @@ func (d *Drains) prune() {
 	drains := slices.DeleteFunc(sorted(d.local, d.shared), func(o order) bool { return !o.isDrain() })
 	isException := func(undrain order) bool {
 		isOlder := func(o order) bool { return o.Version <= undrain.Version }
-		host := undrain.host()
-		_, err := netip.ParseAddrPort(host) // A host name may cover any address.
-		return slices.ContainsFunc(drains, func(o order) bool { return isOlder(o) && (err != nil || strings.Contains(o.URI, host)) })
+		address := api.AddressOf(undrain.URI)
+		_, err := netip.ParseAddrPort(address) // A host name may cover any address.
+		return slices.ContainsFunc(drains, func(o order) bool {
+			return isOlder(o) && (err != nil || api.AddressOf(o.URI) == address || o.isHostPort() && !o.addr().IsValid())
+		})
 	}
 	for _, set := range []orders{d.local, d.shared} {
 		list := sorted(set)

@@ -49,9 +49,14 @@ func (d *Drains) receive() {
 			d.o.Log.Warn("backend drains of another member not understood", "err", err)
 			continue
 		}
+		all := orders{}
 		for _, o := range list {
-			d.shared.merge(o.order)
-			x.needed[o.order] = x.needed[o.order] || o.Needed
+			all.merge(o.order)
+		}
+		for _, o := range list {
+			origin := all.origin(o.order)
+			d.shared.merge(origin)
+			x.needed[origin] = x.needed[origin] || o.Needed
 		}
 	}
 }
@@ -64,8 +69,9 @@ func (d *Drains) publish() {
 		return
 	}
 	var list []sharedOrder
-	for _, o := range sorted(d.shared) {
-		list = append(list, sharedOrder{o, d.usage[o] != nil && d.usage[o].needed})
+	for _, o := range d.expanded(d.shared) {
+		u := d.usage[d.shared.origin(o)]
+		list = append(list, sharedOrder{o, u != nil && u.needed})
 	}
 	var attachment []byte
 	if len(list) > 0 {

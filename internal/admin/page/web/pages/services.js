@@ -65,7 +65,7 @@ function Pool({ of: pool, groups, reload }) {
   const { name, of } = pool;
   return html`
     <${Head} title=${of[0].pool} note=${`pool · on ${many(of.length, 'member')}`} />
-    <${BackEnds} name=${name} of=${of} reload=${reload} />
+    <${BackEnds} name=${name} of=${of} services=${groups.flatMap((g) => g.of)} reload=${reload} />
     <${Card} title="Configuration"><${Facts} of=${[
       ['Problems', of.some(why) && html`<ul class="plain">${of.filter(why).map((s) => html`<li key=${s.member}><${Member} id=${s.member} /> ${why(s)}</li>`)}</ul>`],
       ['Services', html`<ul class="plain">${usersOf(pool, groups).map((g) => html`<li key=${g.name}><a href=${to(['services', g.name])}>${g.name}</a></li>`)}</ul>`],
@@ -103,8 +103,8 @@ function Detail({ of: { name, type, of }, groups, reload }) {
         { name: 'Count', num: true, by: (f) => f.count, show: (f) => count(f.count) },
         { name: 'Cause', by: (f) => f.cause, show: (f) => f.text },
       ]} /><//>`}
-    <${BackEnds} name=${name} of=${of} reload=${reload} />
-    ${pool && html`<${BackEnds} name=${pool.name} of=${pool.of} reload=${reload} />`}
+    <${BackEnds} name=${name} of=${of} services=${groups.flatMap((g) => g.of)} reload=${reload} />
+    ${pool && html`<${BackEnds} name=${pool.name} of=${pool.of} services=${groups.flatMap((g) => g.of)} reload=${reload} />`}
     ${errors.length > 0 && html`<${Card} title="Recent errors"><ul class="plain">${errors.map((s) => html`
       <li key=${s.member}><${Member} id=${s.member} /> <small><${Ago} at=${s.lastErrorAt} /></small><br />${s.lastError}</li>`)}</ul><//>`}
     <${Card} title="Configuration"><${Facts} of=${[

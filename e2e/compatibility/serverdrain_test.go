@@ -1,0 +1,85 @@
+//go:build linux
+
+package compatibility
+
+import (
+	"encoding/json"
+	"net/http"
+	"strings"
+	"testing"
+
+	"github.com/kzfast/kzfast/e2e/harness"
+	"github.com/kzfast/kzfast/internal/admin/api"
+)
+
+// A drain of a host and port reaches every service on members of both releases. It outlasts a restart of the older
+// member, a rollback of the newer one, and its next upgrade.
+func TestReleasesDrainAServerInEveryService(t *testing.T) {
+	t.Parallel()
+	r := harness.NewRig(t, 2)
+	r.Settings = harness.Elements("kz:key-file", harness.ClusterKey(t))
+	tree, release := harness.Kzfast(t), harness.Latest.Program(t)
+	current, old := r.Members[0], r.Members[1]
+	current.Install(tree)
+	old.Program = release
+	hold := func(_ *http.Request, c *harness.WSConn) {
+		for err := error(nil); err == nil; {
+			_, err = c.Next()
+		}
+	}
+	one, two := harness.WSBackend(t, r.Network+".240", hold), harness.WSBackend(t, r.Network+".241", hold)
+	connects := func(scheme, path string) string {
+		return harness.Elements("connect", scheme+"://"+one.Addr+path, "connect", scheme+"://"+two.Addr+path)
+	}
+	r.RunCluster(harness.Svc("page", "http.proxy", "http", "/", connects("http", "/"), "") + harness.Svc("chat", "proxy", "ws", "/chat", connects("ws", "/chat"), ""))
+	r.SeeOneAnother()
+	wantDrained := func(when string, want int) {
+		t.Helper()
+		r.SeeOneAnother()
+		var services api.List[api.Service]
+		said, drained := old.Operate(release, "services"), 0
+		err := json.Unmarshal([]byte(said), &services)
+		for _, s := range services.Items {
+			if (s.Name == "page" || s.Name == "chat") && s.BackEnds[0].State == "drained" {
+				drained++
+			}
+		}
+		if err != nil || drained != want {
+			t.Fatalf("%s, %d services have the drain, want %d: %v\n%s", when, drained, want, err, said)
+		}
+	}
+	var clients []*harness.WSConn
+	for _, m := range r.Members {
+		clients = append(clients, m.Connect(t, "/chat"))
+	}
+	harness.Eventually(t, harness.Patience, func() bool {
+		return strings.Count(current.Command("services", "chat", "--backends", "--format", "json"), `"sent": 1`) == 2
+	}, "the clients have not reached the backend")
+	said := current.Command("drain", "--backend", "http://"+one.Addr, "--member", "all", "--deadline", "1s", "--wait")
+	if !strings.Contains(said, "services chat and page") || !strings.Contains(said, "no connections left") {
+		t.Errorf("drain says %q", said)
+	}
+	for _, c := range clients {
+		if code, err := c.Ends(); code != 1012 {
+			t.Errorf("a WebSocket on the server ends with %d, %v; want 1012", code, err)
+		}
+	}
+	wantDrained("after the drain", 4)
+
+	old.Terminate()
+	r.LaunchAgain(old)
+	old.WaitFor(harness.Started, old.Began, harness.Patience)
+	wantDrained("after a restart", 4)
+	current.Upgrade(tree, release)
+	wantDrained("after a rollback", 4)
+	current.Upgrade(release, tree)
+	wantDrained("after an upgrade", 4)
+	current.Command("undrain", "--backend", one.Addr, "--member", "all")
+	wantDrained("after the undrain", 0)
+
+	current.Command("drain", "--backend", one.Addr, "--member", current.Name)
+	current.Upgrade(tree, release)
+	wantDrained("after the rollback of a member with its own drain", 2)
+	current.Upgrade(release, tree)
+	wantDrained("after its upgrade", 2)
+}
