@@ -83,18 +83,24 @@ func (l *services) newName(name string) string {
 	return ""
 }
 
-// drainable returns the backends that an operator can take out of rotation: those of pools, proxy and http.proxy.
+// drainable returns the backends that an operator can take out of rotation: those of proxy and http.proxy, and those
+// of pools, both as each service uses them and as the pool lists them. The pools come last, so that the log names them.
 func (l *services) drainable() []backenddrain.Backend {
 	list := make([]backenddrain.Backend, 0, len(l.list))
-	for _, s := range l.withPools() {
+	for _, s := range slices.Concat(l.list, l.pools) {
 		run, ok := s.run.(idleCloser)
 		if !ok {
 			continue
 		}
-		for _, b := range s.backends.List {
-			list = append(list, backenddrain.Backend{
-				Backend: b.Backend, Service: s.conf.Name, ListedAs: b.ListedAs(), Transport: b.Transport(), AddressURI: b.AddressURI, CloseIdle: run.CloseIdle,
-			})
+		for _, b := range l.backendOwner(s.conf).backends.List {
+			d := backenddrain.Backend{Backend: b.Backend, Service: s.conf.Name, Transport: b.Transport()}
+			if s.conf.UsesPool() {
+				d.ListedAs, d.AddressURI = b.UsedBy(s.conf)
+				d.CloseIdle = func() {} // The pool closes those of all its services.
+			} else {
+				d.ListedAs, d.AddressURI, d.CloseIdle = b.ListedAs(), b.AddressURI, run.CloseIdle
+			}
+			list = append(list, d)
 		}
 	}
 	return list

@@ -45,6 +45,9 @@ func (l *services) service(c *conf.Service, traffic *api.Service) (s api.Service
 	if c.IsPool() {
 		s.Pool, s.Accepts = c.Pool.Name, []string{}
 	}
+	if c.Site != nil {
+		s.Parent = c.Site.Name
+	}
 	for _, a := range c.Accepts {
 		s.Accepts = append(s.Accepts, a.URI.String())
 	}

@@ -10,7 +10,7 @@ type Service struct {
 	Member      string    `json:"member"`
 	Name        string    `json:"name"`
 	Type        string    `json:"type"`
-	Pool        string    `json:"pool,omitempty"` // the named pool that it is or uses; only the pool has BackEnds
+	Pool        string    `json:"pool,omitempty"`   // the named pool that it is or uses; only the pool has BackEnds
 	Parent      string    `json:"parent,omitempty"` // the http.proxy whose WebSockets it carries, and whose backends it shares
 	Accepts     []string  `json:"accepts"`
 	Connects    []string  `json:"connects,omitempty"`

@@ -44,7 +44,7 @@ func AddressOf(uri string) string {
 	return address
 }
 
-// A Use is a backend, or one of its addresses, as one service on one member lists it.
+// A Use is a backend, or one of its addresses, as one service on one member lists it or gets it from its pool.
 type Use struct {
 	Service *Service
 	Backend *Target
@@ -54,12 +54,52 @@ type Use struct {
 
 // A backendID is equal for all uses that share their connections and their drain.
 type backendID struct {
-	member, owner string
-	index         int
+	member, service, pool string
+	index                 int
 }
 
 func (u Use) id() backendID {
-	return backendID{u.Service.Member, cmp.Or(u.Service.Parent, u.Service.Name), u.index}
+	if u.Service.Pool != "" {
+		return backendID{member: u.Service.Member, pool: u.Service.Pool, index: u.index}
+	}
+	return backendID{member: u.Service.Member, service: cmp.Or(u.Service.Parent, u.Service.Name), index: u.index}
+}
+
+// allUses returns a use, without a row, for each backend of each service.
+func allUses(services []Service) (all []Use) {
+	pools := make(map[backendID]*Service)
+	for i := range services {
+		if s := &services[i]; s.IsPool() {
+			pools[Use{Service: s}.id()] = s
+		}
+	}
+	for i := range services {
+		s, backends := &services[i], services[i].BackEnds
+		if pool := pools[Use{Service: s}.id()]; pool != nil && !s.IsPool() && len(s.Connects) == len(pool.BackEnds) {
+			backends = make([]Target, len(s.Connects))
+			for j, uri := range s.Connects {
+				backends[j] = pool.BackEnds[j].usedAs(uri)
+			}
+		}
+		for j := range backends {
+			all = append(all, Use{Service: s, Backend: &backends[j], index: j})
+		}
+	}
+	return all
+}
+
+// usedAs returns a pool's backend with the scheme and path of uri, at which a service connects to it.
+func (t *Target) usedAs(uri string) Target {
+	scheme, _, _ := strings.Cut(uri, "://")
+	_, path := SplitURI(uri)
+	used := *t
+	used.URI, used.Addresses = uri, slices.Clone(t.Addresses)
+	for i, a := range used.Addresses {
+		if !IsAddress(a.URI) {
+			used.Addresses[i].URI = scheme + "://" + AddressOf(a.URI) + path
+		}
+	}
+	return used
 }
 
 // addresses returns the addresses of the servers that u stands for. A whole backend has that in its URI, that of its
@@ -78,15 +118,11 @@ func (u Use) addresses() []string {
 // FindUses returns what a drain of target reaches in the given services, or only in the one named service. others are
 // the remaining uses of the same servers, on the members that the drain reaches.
 //
-// An address reaches every backend that has it. A host name also reaches the backends that are written as one of its
-// IP addresses, but not those with another name, which may be another site behind the same load balancer.
+// A drain in one service of a pool reaches them all. An address reaches every backend that has it. A host name also
+// reaches the backends that are written as one of its IP addresses, but not those with another name, which may be
+// another site behind the same load balancer.
 func FindUses(services []Service, target, service string) (reached, others []Use) {
-	var all []Use
-	for i := range services {
-		for j := range services[i].BackEnds {
-			all = append(all, Use{Service: &services[i], Backend: &services[i].BackEnds[j], index: j})
-		}
-	}
+	all := allUses(services)
 	named := withRows(all, func(u Use) (Address, bool) { return u.Backend.Find(target) })
 	if IsAddress(target) {
 		resolved := addressesByMember(named)
@@ -100,15 +136,23 @@ func FindUses(services []Service, target, service string) (reached, others []Use
 	reached = slices.DeleteFunc(named, func(u Use) bool {
 		return u.Service.Type == "broadcast" || service != "" && service != u.Service.Name // a source has no clients to drain
 	})
-	isReached := make(map[backendID]bool)
+	rows := make(map[backendID]Address)
 	for _, u := range reached {
-		isReached[u.id()] = true
+		rows[u.id()] = u.Row
 	}
+	reached = withRows(all, func(u Use) (Address, bool) { // with the services that share a backend that is reached
+		row, ok := rows[u.id()]
+		if !ok {
+			return row, false
+		}
+		return u.Backend.Find(cmp.Or(AddressOf(row.URI), u.Backend.URI))
+	})
 	servers := addressesByMember(reached)
 	return reached, withRows(all, func(u Use) (Address, bool) {
+		_, isReached := rows[u.id()]
 		for _, address := range servers[u.Service.Member] {
 			if row, ok := u.Backend.Find(address); ok {
-				return row, !isReached[u.id()]
+				return row, !isReached
 			}
 		}
 		return Address{}, false
@@ -151,10 +195,12 @@ func Connections(uses []Use) (n int) {
 }
 
 // ServiceNames returns the sorted names of the services that have the uses. The WebSocket service of an http.proxy is
-// represented by the http.proxy.
+// represented by the http.proxy, and a pool by its services.
 func ServiceNames(uses []Use) (names []string) {
 	for _, u := range uses {
-		names = append(names, cmp.Or(u.Service.Parent, u.Service.Name))
+		if !u.Service.IsPool() {
+			names = append(names, cmp.Or(u.Service.Parent, u.Service.Name))
+		}
 	}
 	slices.Sort(names)
 	return slices.Compact(names)

@@ -51,3 +51,28 @@ func TestFindUses(t *testing.T) {
 		}
 	}
 }
+
+func TestFindUsesInAPool(t *testing.T) {
+	services := []Service{
+		{Name: "api", Pool: "app", Connects: []string{"http://10.0.0.6:80/api/", "http://app:80/api/"}},
+		{Name: "chat", Pool: "app", Connects: []string{"ws://10.0.0.6:80/ws", "ws://app:80/ws"}},
+		{Name: "old", BackEnds: []Target{{URI: "http://10.0.0.7:80/old/", Sessions: 100}}},
+		{Name: "pool://app", Type: "pool", Pool: "app", BackEnds: []Target{
+			{URI: "http://10.0.0.6:80/", Sessions: 1},
+			{URI: "http://app:80/", Sessions: 30, Addresses: []Address{{URI: "http://10.0.0.7:80/", Sessions: 10}, {URI: "http://10.0.0.8:80/", Sessions: 20}}},
+		}},
+	}
+	for _, c := range []struct{ target, service, want string }{
+		{"10.0.0.7:80", "", "[api chat old] 110, others []"},
+		{"10.0.0.6:80", "chat", "[api chat] 1, others []"},
+		{"ws://10.0.0.7:80/ws", "", "[api chat] 10, others [old]"},
+		{"http://app:80/api/", "", "[api chat] 30, others [old]"},
+		{"http://app:80/", "pool://app", "[api chat] 30, others [old]"},
+		{"http://app:80/other/", "", "[] 0, others []"},
+	} {
+		reached, others := FindUses(services, c.target, c.service)
+		if got := fmt.Sprintf("%v %d, others %v", ServiceNames(reached), Connections(reached), ServiceNames(others)); got != c.want {
+			t.Errorf("%s in %q: got %s, want %s", c.target, c.service, got, c.want)
+		}
+	}
+}

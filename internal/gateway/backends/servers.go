@@ -4,6 +4,7 @@ import (
 	"net/netip"
 	"slices"
 
+	"github.com/kzfast/kzfast/conf"
 	"github.com/kzfast/kzfast/internal/admin/api"
 	"github.com/kzfast/kzfast/internal/upstream"
 	"github.com/kzfast/kzfast/internal/upstream/outage"
@@ -40,7 +41,16 @@ func (b *BackEnd) Transport() string {
 
 // AddressURI returns the URI under which operators see one address of b. It returns "" unless b is a host name that
 // could resolve to addr, or the Unix socket addr.
-func (b *BackEnd) AddressURI(addr netip.AddrPort) string {
+func (b *BackEnd) AddressURI(addr netip.AddrPort) string { return b.addressURI(b.uri, addr) }
+
+// UsedBy returns what ListedAs and AddressURI are for c, a service that uses the pool of b.
+func (b *BackEnd) UsedBy(c *conf.Service) (listedAs string, addressURI func(netip.AddrPort) string) {
+	u := c.Connects[b.Index]
+	return secrets.Hide(u.String()), func(addr netip.AddrPort) string { return b.addressURI(u, addr) }
+}
+
+// addressURI is AddressURI with the scheme and the path of u.
+func (b *BackEnd) addressURI(u conf.URI, addr netip.AddrPort) string {
 	if b.carrier.Socket != "" && unixsock.Path(addr) == b.carrier.Socket {
 		return unixsock.Format(addr)
 	}
@@ -50,7 +60,6 @@ func (b *BackEnd) AddressURI(addr netip.AddrPort) string {
 	if _, err := netip.ParseAddr(b.carrier.Host); err == nil {
 		return ""
 	}
-	u := b.uri
 	u.Host, u.Iface, u.Port = addr.Addr().String(), "", int(addr.Port())
 	return secrets.Hide(u.String())
 }

@@ -14,9 +14,6 @@ import (
 
 // Show adds the state of the backends of s to the service's status for the admin API.
 func (s *Service) Show(to *api.Service) {
-	if s.isView() {
-		to.Parent = s.Config.Site.Name
-	}
 	servers := s.servers()
 	for _, v := range servers {
 		switch state, reason := v.state(); {

@@ -103,6 +103,9 @@ func (b *Backend) hasAddress(address string) bool {
 type decision struct {
 	match match
 	order order
+	// earlier are the other drains that apply. They are kept, because they may name another service of the same pool,
+	// which a reload or a rollback can give backends of its own.
+	earlier []order
 }
 
 // decide replays the drain and undrain commands in sets from oldest to newest, and returns the drains that remain.
@@ -115,7 +118,11 @@ func (d *Drains) decide(sets ...orders) map[target]decision {
 		}
 		for _, m := range d.matches(o.subject) {
 			if o.isDrain() {
-				drained[m.target()] = decision{m, o}
+				c, isDrained := drained[m.target()]
+				if isDrained && c.order != o {
+					c.earlier = append(c.earlier, c.order)
+				}
+				drained[m.target()] = decision{m, o, c.earlier}
 				continue
 			}
 			maps.DeleteFunc(drained, func(t target, _ decision) bool {

@@ -26,7 +26,8 @@ import (
 	"github.com/kzfast/kzfast/internal/util/tasks"
 )
 
-// A Backend is a backend as one service lists it. Two services may list the same [upstream.Backend].
+// A Backend is a backend as one service lists it. Several services may list the same [upstream.Backend], as those of a
+// named pool do. A drain of it in one of them applies to all.
 type Backend struct {
 	*upstream.Backend
 	Service    string

@@ -10,7 +10,7 @@ import (
 
 // Release 1.9.0 stores and passes on an order for a host and port, but applies only orders for URIs. So an order for a
 // host and port leaves this process together with its expansions: a copy for each URI that has that host and port.
-// Expansions are never stored here, where they would lapse as overridden orders.
+// Expansions are never stored here, where one that lapses would end the drain of the host and port for its URI.
 
 // isHostPort reports whether s names a host and port, with no scheme.
 func (s subject) isHostPort() bool { return api.IsAddress(s.URI) && !unixsock.InURI(s.URI) }

@@ -32,7 +32,7 @@ type usage struct {
 	probing     bool
 }
 
-// lapse ends the drains that later commands have overridden, or whose backend is gone. d.mu must be held.
+// lapse ends the drains that later commands have undone, or whose backend is gone. d.mu must be held.
 func (d *Drains) lapse() {
 	next := make(map[order]*usage)
 	for _, o := range d.unneeded(d.local, d.decide(d.local, d.shared), next) {
@@ -49,7 +49,9 @@ func (d *Drains) lapse() {
 func (d *Drains) unneeded(set orders, decisions map[target]decision, next map[order]*usage) (list []order) {
 	decided := make(map[order][]match)
 	for _, c := range decisions {
-		decided[c.order] = append(decided[c.order], c.match)
+		for _, o := range append(c.earlier, c.order) {
+			decided[o] = append(decided[o], c.match)
+		}
 	}
 	for _, o := range set {
 		if !o.isDrain() {
@@ -83,7 +85,7 @@ func (d *Drains) observe(u *usage, o order, decided []match) {
 		return
 	}
 	switch {
-	case len(decided) == 0: // The drain is overridden, or its backend is not configured here.
+	case len(decided) == 0: // The drain is undone, or its backend is not configured here.
 		u.needed, u.witness, u.probe = false, u.witness || len(d.matches(o.subject)) > 0, nil
 	case !u.witness: // The address may have left the DNS before this process started.
 		u.witness = time.Since(u.lastNeeded) > maxAbsence

@@ -86,7 +86,9 @@ export function BackEnds({ name, of, services, reload }) {
   };
   /** @type {Steer} */
   const steer = async (b, what, member, everyService, body) => {
-    const target = everyService ? { backEnd: addressOf(b.uri) } : { backEnd: b.uri, service: name };
+    // A drain of a pool's server goes by its address, which also holds if a reload gives the services their own backends.
+    const isWholeServer = everyService || (of[0].type === 'pool' && addressOf(b.uri) && !sharersOf(b).length);
+    const target = isWholeServer ? { backEnd: addressOf(b.uri) } : { backEnd: b.uri, service: name };
     const done = await change('POST', path(['backends', what], { member }), { ...target, ...body });
     reload();
     return done;
