@@ -53,6 +53,8 @@ var commands = []struct {
 	{"ws://@GW/balanced -H Kz-Redirect:follow", 0, "redirect (302"},
 	{"sse://@GW/feeds/", 0, "Outcome relay|Balancer relay http://@GW/feed/"},
 	{"http://@GW/hook/x", 0, "Backend GET (secret)"},
+	{"ws://@GW/pooled", 0, "Backend GET ws://@APP/socket|Pool app"},
+	{"http://@GW/hidden/", 0, "Backend GET (secret)|Pool hidden"},
 	{"http://@GW/moved/", 0, "Location: (secret)"},
 	{"http://@GW/fixed", 0, "serve (200|X-Hook: (secret)"},
 	{"ws://@GW/echo", 0, "Outcome serve"},

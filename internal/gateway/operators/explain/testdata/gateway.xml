@@ -25,6 +25,10 @@
   <service><name>grpc</name><accept>http://@GW/pkg.Service/</accept><connect>grpc://@APP</connect><type>http.proxy</type></service>
   <service><name>feed</name><accept>http://@GW/feed/</accept><balance>http://@GW/feeds/</balance><connect>http://@APP/</connect><type>http.proxy</type></service>
   <service><name>feeds</name><accept>http://@GW/feeds/</accept><type>balancer</type></service>
+  <kz:pool><name>app</name><connect>http://@APP</connect></kz:pool>
+  <kz:pool><name>hidden</name><connect>http://unix:@DIR/${hook.token}</connect></kz:pool>
+  <service><name>pooled</name><accept>ws://@GW/pooled</accept><connect>pool://app/socket</connect><type>proxy</type></service>
+  <service><name>hidden</name><accept>http://@GW/hidden/</accept><connect>pool://hidden/</connect><type>http.proxy</type></service>
   <properties><property><name>hook.token</name><value>hush4</value></property></properties>
   <security>
     <realm><name>site</name><authentication><http-challenge-scheme>Basic</http-challenge-scheme><kz:failures.user>1</kz:failures.user><login-modules>
