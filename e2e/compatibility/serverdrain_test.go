@@ -4,7 +4,6 @@ package compatibility
 
 import (
 	"encoding/json"
-	"net/http"
 	"strings"
 	"testing"
 
@@ -22,12 +21,7 @@ func TestReleasesDrainAServerInEveryService(t *testing.T) {
 	current, old := r.Members[0], r.Members[1]
 	current.Install(tree)
 	old.Program = release
-	hold := func(_ *http.Request, c *harness.WSConn) {
-		for err := error(nil); err == nil; {
-			_, err = c.Next()
-		}
-	}
-	one, two := harness.WSBackend(t, r.Network+".240", hold), harness.WSBackend(t, r.Network+".241", hold)
+	one, two := harness.NewReplica(t, r.Network+".240", "one"), harness.NewReplica(t, r.Network+".241", "two")
 	connects := func(scheme, path string) string {
 		return harness.Elements("connect", scheme+"://"+one.Addr+path, "connect", scheme+"://"+two.Addr+path)
 	}
@@ -50,14 +44,14 @@ func TestReleasesDrainAServerInEveryService(t *testing.T) {
 	}
 	var clients []*harness.WSConn
 	for _, m := range r.Members {
-		clients = append(clients, m.Connect(t, "/chat"))
+		c := m.Connect(t, "/chat")
+		c.Says(t, "who is there?")
+		c.Hears(t, "one /chat")
+		clients = append(clients, c)
 	}
-	harness.Eventually(t, harness.Patience, func() bool {
-		return strings.Count(current.Command("services", "chat", "--backends", "--format", "json"), `"sent": 1`) == 2
-	}, "the clients have not reached the backend")
-	said := current.Command("drain", "--backend", "http://"+one.Addr, "--member", "all", "--deadline", "1s", "--wait")
-	if !strings.Contains(said, "services chat and page") || !strings.Contains(said, "no connections left") {
-		t.Errorf("drain says %q", said)
+	said, err := current.Try("drain", "--backend", "http://"+one.Addr, "--member", "all", "--deadline", "1s", "--wait")
+	if err != nil || !strings.Contains(said, "services chat and page") || !strings.Contains(said, "no connections left") {
+		t.Errorf("drain says %q, %v", said, err)
 	}
 	for _, c := range clients {
 		if code, err := c.Ends(); code != 1012 {

@@ -19,6 +19,7 @@ type backEnd struct {
 	Type    string
 	Connect string   // Connect is the backend's URI, or "" if the gateway serves clients itself.
 	Others  []string // Others are the URIs of further servers of the same kind.
+	Pool    *pool    // Pool is nil unless another route has the same servers.
 	Path    string   // Path is the default path for clients.
 
 	Route     string // Route is the path prefix that leads to this backend, or "" for all other paths.

@@ -60,6 +60,7 @@
     </accept-options>
   </service-defaults>
 {{- end}}
+{{- range .Pools}}{{template "pool" .}}{{end}}
 {{- range .Services}}
 {{- if .Back.Directory}}{{template "files" .}}{{else if .Back.IsLogin}}{{template "login" .}}{{else}}{{template "service" .}}{{end}}
 {{- end}}
@@ -151,6 +152,19 @@
 {{- end}}
       <kz:location.paths>{{x .}}</kz:location.paths>
 {{- end}}
+{{- end}}
+{{- if not .Back.Pool}}{{template "balancing" .}}{{end}}
+{{- if .HandoverMode}}
+      <!-- WebSocket clients stay connected while a server restarts: zero-downtime.md -->
+      <kz:handover>{{.HandoverMode}}</kz:handover>
+{{- else if .CanHandOver}}
+      <!-- To keep WebSocket clients connected while a server restarts, see zero-downtime.md for the modes and add:
+      <kz:handover>resume</kz:handover> -->
+{{- end}}
+{{- end}}
+{{- /* The options of a pool, or of a service with its own servers. */}}
+{{- define "balancing"}}
+{{- if .Back.TakesRequests}}
 {{- with .HealthCheck}}
       <!-- A backend gets clients while it {{if $.Back.GRPC}}reports SERVING: grpc.md{{else}}responds at this path with 2xx: load-balancing.md{{end}} -->
       <kz:connect.probe>{{literal .}}</kz:connect.probe>
@@ -175,13 +189,6 @@
 {{- if and .DNSRetention (or .StickyCookie (eq .ConnectPolicy "hash"))}}
       <!-- How long clients stay on an address that DNS no longer lists: reference/dns.md -->
       <kz:connect.dns.retention>{{x .DNSRetention}}</kz:connect.dns.retention>
-{{- end}}
-{{- if .HandoverMode}}
-      <!-- WebSocket clients stay connected while a server restarts: zero-downtime.md -->
-      <kz:handover>{{.HandoverMode}}</kz:handover>
-{{- else if .CanHandOver}}
-      <!-- To keep WebSocket clients connected while a server restarts, see zero-downtime.md for the modes and add:
-      <kz:handover>resume</kz:handover> -->
 {{- end}}
 {{- end}}
 {{- /* How a web server or a WebSocket server is asked. Behind a tunnel, it spells out what a single gateway does by default. */}}

@@ -24,7 +24,7 @@ func parseRoute(text string) (string, error) {
 	return text, nil
 }
 
-// setRoutes sets all backends and file directories of the plan, and gives each a unique name suffix.
+// setRoutes sets all backends and file directories of the plan, and gives each a unique name suffix and its pool.
 func (p *Plan) setRoutes(routes []backEnd) error {
 	if err := checkTunnel(routes); p.Firewall && err != nil {
 		return err
@@ -35,6 +35,7 @@ func (p *Plan) setRoutes(routes []backEnd) error {
 		routes[i].Suffix = uniqueSuffix(taken, name)
 		taken[routes[i].Suffix] = name != ""
 	}
+	assignPools(routes)
 	// Prefer an HTTP route as the main one, because http.bind covers ws too.
 	p.routes, p.back = routes, routes[max(0, slices.IndexFunc(routes, backEnd.HTTP))]
 	return nil

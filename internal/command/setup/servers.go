@@ -112,7 +112,7 @@ func (p *Plan) ConnectPolicy() string {
 		return "hash"
 	case len(p.back.Others) == 0 && p.StickyCookie() == "":
 		return ""
-	case p.back.HTTP():
+	case p.back.HTTP() && (p.back.Pool == nil || !p.back.Pool.hasWebSockets):
 		return "round-robin"
 	}
 	return "least-connections"

@@ -39,8 +39,12 @@
 {{- else}}
 {{- with .Back.Connect}}
     <!-- The backend.{{with $.Back.Recipe}} Clients for browsers and Node: {{.}}{{end}} -->
+{{- if $.Back.Pool}}
+    <connect>{{x $.Back.PoolConnect}}</connect>
+{{- else}}
 {{- range $.Back.Connects}}
     <connect>{{x .}}</connect>
+{{- end}}
 {{- end}}
 {{- end}}
 {{- end}}
@@ -54,7 +58,7 @@
          <connect>tcp://HOST:PORT</connect>: recipes -->
 {{- end}}
     <type>{{.Type}}</type>
-{{- if or .Back.TakesRequests (and (not .Firewall) .ConnectPolicy) .ClientGrace}}
+{{- if or .Back.TakesRequests (and (not .Firewall) (not .Back.Pool) .ConnectPolicy) .ClientGrace}}
     <properties>
 {{- if and .Back.HTTP .Firewall}}
       <!-- Passes the client's IP address and scheme ({{.Scheme}}) in X-Forwarded-For, X-Forwarded-Proto and related headers. -->
@@ -121,6 +125,22 @@
 {{- end}}
 {{- end}}
   </service>
+{{- end}}
+
+{{- define "pool"}}
+
+  <!-- The servers of several paths, with one health state and one drain for each: load-balancing.md -->
+  <kz:pool>
+    <name>{{.Back.Pool.Name}}</name>
+{{- range .Back.Pool.Addresses}}
+    <connect>{{x .}}</connect>
+{{- end}}
+{{- if or .ConnectPolicy (and .Back.TakesRequests .HealthCheck)}}
+    <properties>
+{{- template "balancing" .}}
+    </properties>
+{{- end}}
+  </kz:pool>
 {{- end}}
 
 {{- define "files"}}

@@ -23,7 +23,8 @@ func (p *Plan) canSetCookie() bool {
 }
 
 // StickyCookie returns the value of kz:connect.cookie, or "" for none. Routes after the first get a numeric suffix,
-// because services with different backends would overwrite a shared cookie.
+// because services with different backends would overwrite a shared cookie. A pool has the cookie of its first route.
+// Browsers have stored these names, so the other routes of a pool still count in the numbering.
 func (p *Plan) StickyCookie() string {
 	if p.stickyCookie == "" || !p.canSetCookie() {
 		return ""
