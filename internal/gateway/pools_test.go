@@ -17,6 +17,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/kzfast/kzfast/client"
 	"github.com/kzfast/kzfast/internal/admin/api"
 	"github.com/kzfast/kzfast/internal/testutil/freeport"
 	"github.com/kzfast/kzfast/internal/testutil/testkit"
@@ -282,6 +283,37 @@ func TestHandoverBetweenTheBackendsOfAPool(t *testing.T) {
 		if got := read(t, c); got != "two blue hi" {
 			t.Errorf("%s: got %q", kind.name, got)
 		}
+	}
+}
+
+func TestSessionIsResumedAfterAMoveIntoAPool(t *testing.T) {
+	t.Parallel()
+	const grace = "<kz:client.grace>1 min</kz:client.grace>"
+	for _, kind := range proxyKinds {
+		at, backend := localAddr(t), newChatServer(t, "one")
+		g, links := startReloading(t, kind.alone("a", at, properties(grace), backend)), make(chan net.Conn, 100)
+		c, err := dialAs(t, "127.0.0.1", "ws://"+at+"/a/", func(o *client.Options) {
+			o.DialContext = func(ctx context.Context, network, address string) (net.Conn, error) {
+				link, err := new(net.Dialer).DialContext(ctx, network, address)
+				if err == nil {
+					links <- link
+				}
+				return link, err
+			}
+		})
+		if err != nil {
+			t.Fatal(err)
+		}
+		write(t, c, "before")
+		read(t, c)
+		g.reload(poolXML("", backend) + kind.onPool("a", at, properties(grace)))
+		_ = (<-links).Close()
+		write(t, c, "after")
+		if got := read(t, c); got != "one  after" {
+			t.Errorf("%s: got %q", kind.name, got)
+		}
+		series := poolURI + " " + httpProxyKind.uri(backend)
+		g.wants(t, scraped{"upstream_connections " + series: 1, "upstream_connects_total " + series + " ok": 0})
 	}
 }
 
