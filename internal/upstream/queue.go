@@ -22,7 +22,7 @@ type waitQueue struct {
 	state  *State
 	length atomic.Int64
 	framed atomic.Int64 // the number of waiters that come from a proxy service rather than an http.proxy
-	isHeld atomic.Bool  // no waiter is served, because an upgrade is still restoring the queue
+	isHeld atomic.Bool  // no waiter is served, because an upgrade or a reload is still moving clients here
 
 	hasPaced atomic.Bool
 	recovery atomic.Pointer[recovery] // non-nil while clients are delayed because a frozen backend has just resumed
