@@ -114,6 +114,16 @@ func respondUnavailable(w http.ResponseWriter, _ *http.Request) bool {
 	return true
 }
 
+// upgradableMember restarts the first gateway from a copy of its program, which an upgrade can replace. It returns the
+// gateway and the original program.
+func (r *run) upgradableMember() (m *member, program string) {
+	m, program = r.member(0), r.contender.program(r.t)
+	m.Terminate()
+	m.Install(program)
+	m.start()
+	return m, program
+}
+
 // backupPinStory stops a primary for one visit of each user. Behind an http.proxy, the backup has a maintenance page.
 // HAProxy notices no such outage, and so does not use the backup.
 func backupPinStory(d deployment) story {
@@ -127,6 +137,9 @@ func backupPinStory(d deployment) story {
 				backup.interceptWith(respondUnavailable)
 			}
 			users := r.pinUsers((*user).visitApplication)
+			for _, u := range users {
+				r.ledger.addResident(u.name) // so that the wait of a user who is never served again counts
+			}
 			primary.stop()
 			visitTogether(users, func() {})
 			primary.start()
@@ -223,6 +236,7 @@ func openRequestStory(d deployment) story {
 	return story{
 		name: "upgrade", deployment: d,
 		operate: func(r *run) {
+			m, own := r.upgradableMember()
 			users := r.pinUsers(withinPath)
 			var open atomic.Int32
 			upgraded := make(chan struct{})
@@ -240,8 +254,7 @@ func openRequestStory(d deployment) story {
 			visitTogether(users, func() {
 				defer close(upgraded)
 				r.await("the open requests", func() bool { return open.Load() >= numStickyUsers })
-				m := r.member(0)
-				m.Upgrade(m.Program, m.Program)
+				m.Upgrade(m.Program, own)
 			})
 			r.record(movedStickyUsers, countAway(users, withinPath))
 		},
@@ -256,13 +269,14 @@ func rollbackStory(d deployment) story {
 	return story{
 		name: "rollback", deployment: d,
 		operate: func(r *run) {
-			m, release := r.member(0), latestRelease.program(r.t)
+			m, own := r.upgradableMember()
+			release := latestRelease.program(r.t)
 			check := func(users []stickyUser) { r.record(movedStickyUsers, countAway(users, (*user).visitApplication)) }
 			users := r.pinUsers((*user).visitApplication)
 			m.Upgrade(m.Program, release)
 			users = append(users, r.pinUsers((*user).visitApplication)...)
 			check(users)
-			m.Upgrade(release, m.Program)
+			m.Upgrade(m.Program, own)
 			check(users)
 
 			r.backends[0].stop()
