@@ -160,7 +160,7 @@ func TestDrainOfAReplicaBelongsToTheCluster(t *testing.T) {
 		r.wantReplica(m, sessions["0"], "0")
 		r.SeeOneAnother()
 	}
-	first.WantSaid("services", "0 connections left; its sticky sessions go on")
+	first.WantSaid("services", "0 connections left; its sticky sessions", "go on")
 	first.Command("drain", "--backend", r.uri(0), "--member", "all", "--deadline", "1s", "--wait")
 	for _, m := range r.Members {
 		r.wantReplica(m, sessions["0"], "1")

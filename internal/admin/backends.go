@@ -46,13 +46,15 @@ func (s steering) drainBackend(r *http.Request) (any, error) {
 		what, then = fmt.Sprintf("%s within %v", what, deadline), fmt.Sprintf("its current clients reconnect within %v", deadline)
 	}
 	replies := s.changeIn(r, scope, req, what, func() (api.Done, error) {
-		return api.Done{Text: req.BackEnd + " gets no new clients; " + then}, s.o.Steering.DrainBackEnd(req.BackEnd, req.Service, deadline, req.Force)
+		err := s.o.Steering.DrainBackEnd(req.BackEnd, req.Service, deadline, req.Force)
+		return api.Done{Text: req.BackEnd + " gets no new clients; " + then, StickyUsers: scope.stickyUsers(s.o.Services.Services())}, err
 	})
 	// Only the member that the operator called publishes the drain to the cluster, because only that member knows that
 	// no other member refused it.
 	if s.isShared(r, req.BackEnd) && access.Operator(r.Context()).Via != api.ViaMember && isAgreed(replies) {
 		s.o.Steering.SharedDrains().ShareDrain(req.BackEnd, req.Service, deadline)
 	}
+	scope.hasDeadline = deadline > 0
 	return scope.describe(r, replies, true)
 }
 

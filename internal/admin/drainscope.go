@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"fmt"
 	"net/http"
 	"slices"
 	"strings"
@@ -14,6 +15,8 @@ type drainScope struct {
 	typed   string // the operator's input, in canonical form
 	target  string // a URI or an address; see [api.IsAddress]
 	service string // "" for all services
+
+	hasDeadline bool
 
 	self    bool                // this member uses the target
 	members []api.Member        // the other members that use it, or that have not responded
@@ -115,6 +118,7 @@ func (c *drainScope) describe(r *http.Request, replies []reply[api.Done], isDrai
 	}
 	others := slices.DeleteFunc(c.others, func(u api.Use) bool { return (u.Row.State == "drained") == isDrain })
 	done.Services, done.OtherServices = api.ServiceNames(c.reached), api.ServiceNames(others)
+	c.addStickyUsers(&done, replies)
 	if len(done.Services) > 1 {
 		done.Text += ". This applies to " + api.NameServices(c.reached)
 	}
@@ -126,6 +130,36 @@ func (c *drainScope) describe(r *http.Request, replies []reply[api.Done], isDrai
 		done.Text += ". " + serverOf(others) + " is still drained in " + api.NameServices(others)
 	}
 	return done, nil
+}
+
+// stickyUsers returns how many sticky users the drained target keeps in the services of one member, or nil if none of
+// them keeps any. Services that share a server mostly share its users too, so the highest count stands for all.
+func (c *drainScope) stickyUsers(services []api.Service) (most *int) {
+	reached, _ := api.FindUses(services, c.target, c.service)
+	for _, u := range reached {
+		if p := u.Row.Pinned; p != nil && (most == nil || p.Users > *most) {
+			most = &p.Users
+		}
+	}
+	return most
+}
+
+// addStickyUsers says in done how many sticky users stay on all members together, if any member keeps them.
+func (c *drainScope) addStickyUsers(done *api.Done, replies []reply[api.Done]) {
+	var total int
+	for _, a := range replies {
+		if n := a.value.StickyUsers; n != nil {
+			total, done.StickyUsers = total+*n, &total
+		}
+	}
+	if done.StickyUsers == nil {
+		return
+	}
+	until := "; a deadline moves them"
+	if c.hasDeadline {
+		until = " until shortly before the deadline"
+	}
+	done.Text += fmt.Sprintf(". Its sticky users (about %d in the last 10 minutes) stay%s", total, until)
 }
 
 // serverOf begins a sentence with the addresses under which an operator can drain the uses.

@@ -30,6 +30,8 @@ type BackEndTraffic struct {
 type PinnedSessions struct {
 	Until    time.Time `json:"until,omitzero"` // absent without a deadline
 	Requests uint64    `json:"requests"`       // requests that these sessions have sent during drains
+	// Users estimates how many sticky users have sent the member a request in the last 10 minutes.
+	Users int `json:"users,omitempty"`
 }
 
 // NamesAddress reports whether typed, an operator's input, refers to the [Address] with the given uri. The operator may

@@ -37,6 +37,8 @@ type Done struct {
 	Services      []string `json:"services,omitempty"`
 	OtherServices []string `json:"otherServices,omitempty"`
 	Down          bool     `json:"down,omitempty"` // it was undrained, but failed the probe of a member
+	// StickyUsers estimates how many sticky users a drained backend keeps. It is absent unless a service keeps them.
+	StickyUsers *int `json:"stickyUsers,omitempty"`
 	// LetsCallsFinish says that a member drains with kz:drain.mode finish.
 	LetsCallsFinish bool `json:"letsCallsFinish,omitempty"`
 	// LingerMs is how long such a member goes on accepting new clients.

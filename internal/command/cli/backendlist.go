@@ -48,11 +48,15 @@ func (t *talk) printDrained(s *api.Service) {
 // remaining describes what still uses a drained backend.
 func remaining(connections int, pinned *api.PinnedSessions) string {
 	text := count(connections, "connection") + " left"
-	switch {
-	case pinned == nil:
+	if pinned == nil {
 		return text
-	case pinned.Until.IsZero():
-		return text + "; its sticky sessions go on"
 	}
-	return text + "; its sticky sessions go on until " + pinned.Until.Local().Format(time.TimeOnly)
+	text += "; its sticky sessions"
+	if pinned.Users > 0 {
+		text += " (about " + count(pinned.Users, "user") + ")"
+	}
+	if pinned.Until.IsZero() {
+		return text + " go on"
+	}
+	return text + " go on until " + pinned.Until.Local().Format(time.TimeOnly)
 }

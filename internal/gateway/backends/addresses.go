@@ -54,6 +54,7 @@ func (b *BackEnd) target() api.Target {
 		if row.Pinned != nil && whole.drained {
 			t.Pinned = cmp.Or(t.Pinned, &api.PinnedSessions{Until: row.Pinned.Until})
 			t.Pinned.Requests += row.Pinned.Requests
+			t.Pinned.Users += row.Pinned.Users
 		}
 		if row.URI != "" {
 			t.Addresses = append(t.Addresses, row)
@@ -66,7 +67,7 @@ func (b *BackEnd) target() api.Target {
 		}
 		row := api.Address{URI: b.AddressURI(a.Addr), State: a.state, Reason: a.reason, Sessions: int(f.Connections), Sent: f.Connects[outage.OK], LastMinute: trafficOf(recent)}
 		if until, ok := a.KeepsSessions(); ok {
-			row.Pinned = &api.PinnedSessions{Until: until, Requests: a.PinnedRequests()}
+			row.Pinned = &api.PinnedSessions{Until: until, Requests: a.PinnedRequests(), Users: a.PinnedUsers()}
 		}
 		sum = upstream.Traffic{Served: sum.Served + recent.Served, Abandoned: sum.Abandoned + recent.Abandoned, Waited: sum.Waited + recent.Waited, Errors: sum.Errors + recent.Errors}
 		add(row, a.Addr)

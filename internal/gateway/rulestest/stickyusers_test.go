@@ -109,3 +109,17 @@ func TestSessionOfABackupEndsWhenAPrimaryIsBack(t *testing.T) {
 		}
 	}
 }
+
+func TestDrainSaysHowManyStickyUsersStay(t *testing.T) {
+	t.Parallel()
+	for _, path := range []cookiePath{pagePath, socketPath} {
+		c := newCookieCell(t, path)
+		c.start(element("kz:connect.cookie", "route") + element("kz:connect.drain.sessions", "keep"))
+		c.wantPinned(c.pin())
+		for i, want := range []string{"sticky users (about 1 in the last 10 minutes) stay; a deadline", "sticky users (about 0 "} {
+			if got := c.call("POST", "/api/v1/backends/drain", `{"backEnd":"`+c.backends[i]+`"}`); !strings.Contains(got, want) {
+				t.Errorf("%s: the drain says %s, want %q", path.name, got, want)
+			}
+		}
+	}
+}
