@@ -163,6 +163,9 @@ func TestBackEndDropsConnections(t *testing.T) {
 					} else {
 						visit(t, at)
 					}
+					eventually(t, "the connection ends, at which an early FIN is judged", func() bool {
+						return g.services.list[0].upstreams()[0].Summary().Connections == 0
+					})
 					worked, failed, _ := w.OutcomeCounts()
 					return drops.Load() && failed > wasFailing || !drops.Load() && worked > wasWorking
 				})
