@@ -80,6 +80,11 @@ func (r *Recorder) End(t Ticket, client Client, code uint16, age time.Duration) 
 // IsServerFault reports whether a backend's WebSocket close code blames the server: 1006, and 1011 to 1014.
 func IsServerFault(code uint16) bool { return code == 1006 || code >= 1011 && code <= 1014 }
 
+// IsFailedStart reports whether a session has failed to start, given the backend's close code and the session's age.
+func IsFailedStart(code uint16, age time.Duration) bool {
+	return IsServerFault(code) && age <= SettleTime
+}
+
 // Respond records the final HTTP status that a client received.
 func (r *Recorder) Respond(client Client, status int) {
 	if r == nil {

@@ -4,6 +4,7 @@ import (
 	"io"
 	"time"
 
+	"github.com/kzfast/kzfast/balance/outcomes"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/session/loophttp"
 	"github.com/kzfast/kzfast/internal/transport"
@@ -244,7 +245,7 @@ func (s bridgedServer) recordStart() {
 		return
 	}
 	if ticket := rc.handler.Outcomes().Start(loophttp.OriginOf(rc)); rc.frames.state == passOpen {
-		rc.frames.ticket = ticket
+		rc.frames.ticket, rc.frames.reportsEnd = ticket, true
 	}
 }
 
@@ -252,13 +253,19 @@ func (s bridgedServer) recordStart() {
 // the client or the gateway began to close first.
 func (s bridgedServer) recordEnd(code wsproto.Code) {
 	rc := s.v
-	if rc.frames.ticket == 0 || code == 0 {
+	if !rc.frames.reportsEnd || code == 0 {
 		return
 	}
-	if !rc.hasClientClosed() && !rc.client.SawEOF && !rc.frames.closing() {
+	rc.frames.reportsEnd = false
+	if rc.handler == nil || rc.hasClientClosed() || rc.client.SawEOF || rc.frames.closing() {
+		return
+	}
+	if rc.frames.ticket != 0 {
 		rc.handler.Outcomes().End(rc.frames.ticket, loophttp.OriginOf(rc), uint16(code), rc.Age())
 	}
-	rc.frames.ticket = 0
+	if claim := rc.claim(); claim != nil && outcomes.IsFailedStart(uint16(code), rc.Age()) {
+		claim.ClosedEarly()
+	}
 }
 
 // A liveness enforces ws.inactivity.timeout on a proxied WebSocket. A client that is silent for half of the timeout is

@@ -17,7 +17,8 @@ type passthrough struct {
 	clock       *session.CloseClock // clock times the closing handshake. It is nil until that handshake starts.
 	isCutOff    bool                // The client's access has been revoked, so its input is discarded.
 	pingPending bool                // A Ping has to be sent at the next frame boundary.
-	// ticket is used to report how the backend ends the WebSocket. It is 0 if there is nothing to report.
+	reportsEnd  bool                // How the backend ends the WebSocket has yet to be reported.
+	// ticket is used to report that to balancers. It is 0 if the service has none.
 	ticket outcomes.Ticket
 }
 

@@ -282,6 +282,8 @@ type Claim interface {
 	Disconnected()
 	// Placement returns which backend the connection uses, for a snapshot.
 	Placement() Placement
+	// ClosedEarly records that the backend has closed the WebSocket with an error, just after accepting it.
+	ClosedEarly()
 }
 
 // A Placement records which backend an upgraded HTTP connection uses, and the hash or sticky-session key that selected

@@ -78,14 +78,10 @@ func (l *Lease) Bind(e *Endpoint) { l.retryState().bound = e }
 
 // policy returns the load balancing policy for this client, which may differ from that of the pool.
 func (l *Lease) policy() Policy {
-	switch policy := l.pool.o.Policy; {
-	case policy == Hash && l.newSession:
+	if l.pool.o.Policy == Hash && l.newSession {
 		return LeastConnections
-	case policy == RoundRobin && l.needsLongLivedRoundRobin():
-		return longLivedRoundRobin
-	default:
-		return policy
 	}
+	return l.pool.o.Policy
 }
 
 // takeSlot picks an endpoint and reserves a connection slot there, even if other clients are queued. The lease must not
@@ -113,22 +109,16 @@ func (l *Lease) takeSlot() error {
 		case c.endpoint == nil:
 			l.retryState().err = l.noEndpoint()
 			return l.retry.err
+		case !c.isPinned() && a.awaitsOtherEndpoints(policy):
+			return ErrBusy
 		case !c.endpoint.reserve(l):
 			continue
 		case c.isPinned(): // a sticky client does not advance the round robin
 			if c.endpoint.Drained() {
 				c.endpoint.pinnedRequests.Add(1)
 			}
-		case policy == LeastConnections:
-			c.endpoint.streakOf(l).notePick(&p.picks)
-			advanceTurn(&c.endpoint.turn, &p.round, c.weight)
-		case policy == RoundRobin:
-			advanceTurn(&c.endpoint.turn, &p.round, c.weight)
-			if c.weight < c.endpoint.Backend.weight && !l.isLongLived() {
-				p.noteSlowTurn(c.endpoint)
-			}
-		case policy == longLivedRoundRobin:
-			advanceTurn(&c.endpoint.longLivedTurn, &p.longLivedRound, c.weight)
+		case policy == LeastConnections, policy == RoundRobin:
+			c.endpoint.advanceTurn(&p.round, c.weight)
 		}
 		l.holdSlot(c.endpoint)
 		return nil

@@ -143,6 +143,7 @@ func (h *healthChecker) recordBelowThreshold(e *Endpoint, r probeResult, streak 
 		return r.err
 	}
 	err := BadResponse(fmt.Sprintf("it has passed only %d of %d health checks in a row", streak, p.o.ProbePasses))
+	h.noteOutageEnd()
 	e.lastConnect.store(accepted)
 	if before := e.failure.Load(); before != nil {
 		e.failure.CompareAndSwap(before, &checkFailure{err, before.since})

@@ -46,7 +46,7 @@
 //	status.go      5xx responses, and when a request is resent
 //	healthstate.go the states of an endpoint, and their transitions
 //	health.go      which endpoints are probed; schedule.go: when; probe.go: how a result is applied
-//	slowstart.go   slow start for an endpoint that has recovered
+//	recovery.go    the share of an endpoint that has returned, or whose clients fail
 //	hold.go        clients that wait while every endpoint refuses connections
 //	activecheck.go the result of an active check, and how many in a row change a state
 //	resolution.go  which addresses the backends have, and how a client follows one that moves

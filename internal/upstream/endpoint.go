@@ -28,19 +28,16 @@ type endpointState struct {
 	downSince atomic.Int64            // when the endpoint last went down, in monotonic nanoseconds
 	nextLease atomic.Int64            // when the rate limit allows the next lease, in monotonic nanoseconds
 
-	longLivedTurn atomic.Uint64 // a second round-robin counter, used by the policy longLivedRoundRobin
-
 	lastDrained atomic.Int64 // when the endpoint was last seen both drained and missing from DNS, in Unix nanoseconds
 
 	untested atomic.Bool                  // the endpoint is new, and awaits its first active health check
+	isUnused atomic.Bool                  // the server does not seem to listen on this endpoint's IP family
 	failure  atomic.Pointer[checkFailure] // why the endpoint fails its active health check, or nil
 
 	reachability
-	comeback
+	standing
 	pacer   pacing.Pacer // limits connects and handshakes while the server is overloaded
 	waiters atomic.Int64 // the number of throttled clients that wait for this endpoint
-
-	requestErrors, handshakeErrors errorStreak
 
 	probe probeState // guarded by healthChecker.mu
 
@@ -88,15 +85,15 @@ func (e *Endpoint) isIn(list []*Endpoint) bool {
 	return slices.ContainsFunc(list, func(other *Endpoint) bool { return other.endpointState == e.endpointState })
 }
 
-// advanceTurn moves an endpoint back in a weighted round robin after a pick, as in start-time fair queuing. own is the
-// endpoint's counter, and round is the pool's virtual time. A counter that has fallen behind skips ahead to round, or
-// the endpoint would get every client until it had caught up.
-func advanceTurn(own, round *atomic.Uint64, weight float64) {
-	turn, current := own.Load(), round.Load()
+// advanceTurn moves e back in a weighted round robin after a pick, as in start-time fair queuing. round is the pool's
+// virtual time. A counter that has fallen behind skips ahead to round, or the endpoint would get every client until it
+// had caught up.
+func (e *endpointState) advanceTurn(round *atomic.Uint64, weight float64) {
+	turn, current := e.turn.Load(), round.Load()
 	if turn < current {
-		own.CompareAndSwap(turn, current)
+		e.turn.CompareAndSwap(turn, current)
 	} else if turn > current {
 		round.CompareAndSwap(current, turn)
 	}
-	own.Add(uint64(turnUnit / weight))
+	e.turn.Add(uint64(turnUnit / weight))
 }

@@ -428,23 +428,27 @@ func TestRequestsAndHandshakesTakeTurns(t *testing.T) {
 
 func TestFailingEndpointIsNoSpareRoom(t *testing.T) {
 	for _, endpoints := range []int{3, minIndexed + 1} {
-		r := newRig(t, endpoints, Options{Policy: LeastConnections})
-		run := func(failing ...int) (failures int) {
-			for range 100 * endpoints {
-				if l := r.connect(Request{}); slices.Contains(failing, l.Backend().Index) {
-					l.Responded(503)
-					l.Release()
-					failures++
-				} else {
-					l.Responded(101)
+		synctest.Test(t, func(t *testing.T) {
+			r := newRig(t, endpoints, Options{Policy: LeastConnections})
+			run := func(failing ...int) (failures int) {
+				for range 100 * endpoints {
+					if l := r.connect(Request{}); slices.Contains(failing, l.Backend().Index) {
+						l.Responded(503)
+						l.Release()
+						failures++
+					} else {
+						l.Responded(101)
+					}
+					pass(time.Millisecond)
 				}
+				return failures
 			}
-			return failures
-		}
-		if failures := run(0); failures > 20 {
-			t.Errorf("%d endpoints: the failing one got %d clients, and an equal share is 100", endpoints, failures)
-		}
-		run()
-		wants(t, "after its recovery", []int{r.Endpoints()[0].Leases()}, r.Endpoints()[1].Leases())
+			if failures := run(0); failures > 20 {
+				t.Errorf("%d endpoints: the failing one got %d clients, and an equal share is 100", endpoints, failures)
+			}
+			pass(maxPause)
+			run()
+			wants(t, "after its recovery", []int{r.Endpoints()[0].Leases()}, r.Endpoints()[1].Leases())
+		})
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"net/netip"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/kzfast/kzfast/internal/upstream/outage"
@@ -18,6 +19,8 @@ type healthChecker struct {
 	tasks  sync.WaitGroup
 	demand atomicEnum[demand]
 
+	outageEnded atomic.Int64 // when the latest outage of all endpoints ended, in monotonic nanoseconds
+
 	mu          sync.Mutex // guards the fields below, and the probeState of each endpoint
 	ctx         context.Context
 	cancel      context.CancelFunc
@@ -26,7 +29,6 @@ type healthChecker struct {
 	restored    bool      // the pool's availability was restored after a binary upgrade
 	unavailable bool      // all endpoints are down, as last reported to Options.OnAvailability
 	lastClient  time.Time // when the service was last seen to have a client
-	outageEnded int64     // when the latest outage of all endpoints ended, in monotonic nanoseconds
 
 	watched map[netip.AddrPort]*outage.Watches // the addresses that the checker watches, and where it has joined
 }
@@ -60,8 +62,7 @@ func (h *healthChecker) stop() {
 	h.watchOnly(nil)
 }
 
-// markDown takes e out of rotation because of event, and schedules its first probe after delay. An endpoint that is on
-// trial resumes the outage and the backoff that its early recovery has interrupted.
+// markDown takes e out of rotation because of event, and schedules its first probe after delay.
 func (h *healthChecker) markDown(e *Endpoint, event healthEvent, delay time.Duration) {
 	if e.IsRelayed() {
 		h.state.relays.penalize(e, refusalPenalty)
@@ -75,34 +76,28 @@ func (h *healthChecker) markDown(e *Endpoint, event healthEvent, delay time.Dura
 	if now.Sub(s.upSince) < minBackoff { // avoid flapping when probes succeed but clients fail
 		delay = minBackoff
 	}
-	if backoff := e.endTrial(); backoff > 0 {
-		delay = max(delay, backoff)
-		e.apply(probeFailed)
-		e.apply(event)
-	}
 	s.next, s.failures, s.streak = now.Add(min(delay, h.pool().o.MaxBackoff)), 0, 0
 	s.generation++
 	h.mu.Unlock()
 	h.changed()
 }
 
-// markUp puts e back into rotation, with a slow start.
+// markUp puts e back into rotation.
 func (h *healthChecker) markUp(e *Endpoint) {
 	if !e.isDown() {
 		return
 	}
 	p := h.pool()
-	endsOutage := !p.Healthy()
+	h.noteOutageEnd()
 	if p.hasStickyClients() {
 		p.retestIfAllDown()
 	}
 	h.mu.Lock()
 	e.probe.upSince = time.Now()
-	if endsOutage {
-		h.outageEnded = monotonic.Now()
-	}
 	h.mu.Unlock()
-	e.noteRecovery(e.state.load(), e.hasRelapsed())
+	if e.state.load().isConfirmed() {
+		e.noteReturn(p)
+	}
 	e.apply(recovered)
 	e.suspectedUntil.Store(0)
 	if e.lastConnect.swap(accepted) == unanswered { // count this as a connect, so that older dials do not mark e down again when they time out
@@ -111,6 +106,15 @@ func (h *healthChecker) markUp(e *Endpoint) {
 	p.o.Watches.Recovered(e.Addr)
 	h.state.noteRoutingChange()
 	h.changed()
+}
+
+// noteOutageEnd is called when an endpoint that is down responds again. If all are down, that begins a storm.
+func (h *healthChecker) noteOutageEnd() {
+	if !h.pool().Healthy() {
+		now := monotonic.Now()
+		h.outageEnded.Store(now)
+		h.state.stormUntil.Store(now + int64(stormTime))
+	}
 }
 
 // changed wakes the health checker and rechecks the wait queue after the health of an endpoint has changed.
@@ -239,7 +243,7 @@ func (h *healthChecker) needsProbe(e *Endpoint, isOnly bool) bool {
 	switch {
 	case e.Backend.Probe == nil:
 		return false
-	case h.pool().o.ActiveChecks || e.probe.requested != noRequest || h.pool().isRelayEngaged():
+	case h.pool().o.ActiveChecks || e.probe.requested != noRequest || h.pool().isRelayEngaged() || e.isInCrashLoop():
 		return true
 	case e.isDown():
 		return !isOnly || h.pool().peers != nil || h.probesWhenIdle() || h.pool().Waiting() > 0

@@ -196,7 +196,7 @@ func (t *ranking) updateBound(i int) (changed bool) {
 }
 
 // boundOf returns the best load-balancing score that e can have for any client. It ignores the factors that can only
-// make the score worse: a slow start, the rate limit, connect throttling and consecutive errors.
+// make the score worse: the rate limit, connect throttling and failing clients.
 func (t *ranking) boundOf(e *Endpoint) (score, tieBreak uint64) {
 	b := e.Backend
 	isFull := b.pool.o.Maximum > 0 && e.Leases() >= b.pool.o.Maximum

@@ -44,7 +44,7 @@ func (a Admission) firstPick() *Endpoint {
 	if l.policy() == Hash || a.hasWaitedConnectTimeout() { // a reload may have changed the policy
 		return nil
 	}
-	isFailing := func(e *Endpoint) bool { return e.streakOf(l).errors.Load() > 0 && e.InRotation() && !e.Drained() }
+	isFailing := func(e *Endpoint) bool { return e.streakOf(l).failedAt.Load() != 0 && e.InRotation() && !e.Drained() }
 	if !slices.ContainsFunc(l.pool.Endpoints(), isFailing) {
 		return nil
 	}

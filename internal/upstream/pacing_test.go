@@ -17,7 +17,7 @@ import (
 func (r *rig) droppedLease(t *testing.T) *Lease {
 	t.Helper()
 	r.SetConnectTimeout(5 * time.Second)
-	r.Endpoints()[1].requestErrors.errors.Store(1)
+	r.Endpoints()[1].requests.add(serverError, 0)
 	l := r.NewLease(Request{})
 	if err := l.Acquire(); err != nil {
 		t.Fatal(err)
@@ -44,7 +44,7 @@ func TestPacedClientKeepsItsEndpoint(t *testing.T) {
 		"until it is full":          {func(e *Endpoint) { e.addLeases(1) }, 1},
 		"until no backend fails": {func(e *Endpoint) {
 			fillWindow(e)
-			e.Backend.pool.active.Load().Endpoints()[1].requestErrors.errors.Store(0)
+			e.Backend.pool.active.Load().Endpoints()[1].requests.clear()
 		}, 1},
 		"until it is stalled": {func(e *Endpoint) {
 			fillWindow(e)

@@ -14,10 +14,6 @@ const (
 	LeastConnections               // the endpoint with the fewest leases relative to its weight
 	RoundRobin                     // each endpoint in turn, by weight
 	Hash                           // always the same endpoint for the same client; see Sticky
-
-	// longLivedRoundRobin is the round robin for long-lived connections. It has separate counters, so that the slow
-	// start of a recovered endpoint does not affect it; see [State.noteSlowTurn].
-	longLivedRoundRobin
 )
 
 // A tier is a level of preference among endpoints, such as primary or backup. A better tier always wins, and the policy
@@ -28,8 +24,11 @@ const (
 	pinned       tier = iota // the endpoint has the client's sticky session
 	primary                  // the endpoint is healthy and has a positive weight
 	pinnedBackup             // the endpoint has the weight 0, and had it already when the client was pinned to it
+	avoided                  // the endpoint has a positive weight, and its clients fail; see recovery.go
 	backup                   // the endpoint has the weight 0
-	untested                 // the endpoint awaits its first active health check
+	unproven                 // as avoided, but the endpoint has served no client since its return
+	backupAvoided
+	untested // the endpoint awaits its first active health check
 	backupUntested
 	pinnedDown // the endpoint has the client's sticky session, but is down
 	down
@@ -42,7 +41,7 @@ type candidate struct {
 	index           int // the position in resolution.candidates
 	tier            tier
 	score, tieBreak float64
-	weight          float64 // the backend's weight, reduced during a slow start
+	weight          float64 // the backend's weight, or 1 for a backup
 }
 
 func (c *candidate) isBetter(than *candidate) bool {
@@ -89,7 +88,7 @@ func (c *picker) search() {
 	switch r := c.from; {
 	case c.policy == Hash:
 		r.searchByHash(&c.lease, &c.best, c.consider)
-	case r.index != nil && c.policy != longLivedRoundRobin && c.pool.IsActive() && r.index.ranking.hasPrimary():
+	case r.index != nil && c.pool.IsActive() && r.index.ranking.hasPrimary():
 		r.index.ranking.search(c, 1)
 	default:
 		for i := 0; i < len(r.endpoints); i++ {
@@ -173,7 +172,8 @@ func (c *picker) result() (best candidate, shouldWait bool) {
 			c.lease.retry.throttledAt = best.endpoint
 		}
 		return candidate{}, true
-	case c.primaryFull && best.tier > primary, c.someFull && best.tier > backup:
+	case best.tier == avoided, best.tier == unproven: // no client waits because of these ranks
+	case c.primaryFull && best.tier > primary, c.someFull && best.tier > backupAvoided:
 		return candidate{}, true
 	}
 	return best, false
@@ -210,22 +210,22 @@ func (c *picker) rank(e *Endpoint, isDown bool) candidate {
 		r.tier = backupUntested
 	case e.untested.Load():
 		r.tier = untested
+	case policy == Hash || !e.streakOf(l).isAvoided(e.Backend.pool):
+	case r.tier == backup:
+		r.tier = backupAvoided
+	case e.streakOf(l).yieldsToStandby():
+		r.tier = unproven
+	case policy != InOrder:
+		r.tier = avoided
 	}
 	switch policy {
 	case InOrder: // all endpoints get the same score, so the first in the configuration wins
 	case Hash:
 		r.score = rendezvous(e.id, l.key) / r.weight
-	case longLivedRoundRobin:
-		r.weight *= c.slowStartFactor(e)
-		r.score = float64(e.longLivedTurn.Load())
 	case RoundRobin, LeastConnections:
-		r.weight *= c.slowStartFactor(e)
 		r.score, r.tieBreak = e.scores(policy, r.weight)
 		if policy == LeastConnections { // clients that pacing has queued for e count as its connections
 			r.score += float64(e.waiters.Load()) / r.weight
-		}
-		if policy == LeastConnections && e.streakOf(l).isSkipped(l.pool.Pool) {
-			r.score += failingPenalty
 		}
 	}
 	return r

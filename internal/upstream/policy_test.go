@@ -219,36 +219,6 @@ func TestRate(t *testing.T) {
 	})
 }
 
-// One that was gone is found by a try and not by clients, and gets its share little by little.
-func TestReturn(t *testing.T) {
-	for _, policy := range []Policy{LeastConnections, RoundRobin} {
-		synctest.Test(t, func(t *testing.T) {
-			r := newRig(t, 2, Options{Policy: policy})
-			r.Start()
-			defer r.Stop()
-			r.shares(1000)
-			r.off[0].Store(true)
-			for _, l := range r.held {
-				if l.Backend().Index == 0 {
-					l.Release()
-				}
-			}
-			wants(t, "one is down", r.shares(1000), 0, 1000)
-			r.off[0].Store(false)
-			for r.Endpoints()[0].isDown() {
-				time.Sleep(time.Millisecond)
-			}
-			if got := r.shares(100); got[0] > 80 && policy == RoundRobin || got[0] == 0 {
-				t.Errorf("policy %d: it gets %d of 100 at once", policy, got[0])
-			}
-			time.Sleep(slowStartTime)
-			if policy == RoundRobin {
-				wants(t, "later", r.shares(1000), 500, 500)
-			}
-		})
-	}
-}
-
 // Each address of a name is a backend of its own, as long as the name has it.
 func TestNameChanges(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
@@ -301,11 +271,7 @@ func TestBackendGetsItsShareAfterALongDrain(t *testing.T) {
 		r.Backends()[0].SetDrained(true)
 		wants(t, "drained", r.shares(20000), 0, 20000, 0)
 		r.Backends()[0].SetDrained(false)
-		wants(t, "at the start", r.shares(2100), 100, 2000, 0)
-		time.Sleep(slowStartTime / 2)
-		wants(t, "halfway", r.shares(3000), 1000, 2000, 0)
-		time.Sleep(slowStartTime / 2)
-		wants(t, "at the end", r.shares(10000), 5000, 5000, 0)
+		wants(t, "undrained", r.shares(1000), 500, 500, 0)
 	})
 }
 

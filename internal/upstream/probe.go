@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/internal/upstream/outage"
-	"github.com/kzfast/kzfast/internal/util/monotonic"
 	"github.com/kzfast/kzfast/internal/util/runclock"
 )
 
@@ -93,17 +92,11 @@ func (h *healthChecker) record(e *Endpoint, r probeResult) error {
 	reachable := err == nil || mayBeLongPoll || p.toleratesProbe(e, err)
 	// Latency probes do not back off, or the alarm for a slow backend would expire between them.
 	isLatencyProbe := reachable && r.why == checkLatency
-	isUnused := !reachable && e.isInUnusedFamily()
-	endsOutage := !p.Healthy()
+	e.isUnused.Store(!reachable && e.isInUnusedFamily())
 
 	h.mu.Lock()
 	isCurrent := s.finish(r)
 	isEarly := isCurrent && r.began.Before(s.next) && e.isDown() && p.Waiting() == 0
-	if isEarly && reachable && !endsOutage && !h.isInStorm(r.began) { // in a total outage, clients override the backoff too
-		e.trialUntil.Store(monotonic.Nanos(s.next))
-	} else if !reachable && !inconclusive {
-		e.endTrial()
-	}
 	switch {
 	case isEarly && !reachable: // early probes leave the backoff as it is
 	case err != nil && !isLatencyProbe:
@@ -114,7 +107,6 @@ func (h *healthChecker) record(e *Endpoint, r probeResult) error {
 	case isCurrent:
 		s.failures, s.next = 0, s.last.Add(p.probeInterval())
 	}
-	s.isUnused = isUnused
 	if !reachable && !inconclusive {
 		result := connectResultOf(err)
 		e.lastConnect.store(result)

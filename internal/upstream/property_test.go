@@ -173,10 +173,11 @@ func (w *world) onAcquired(c *client, err error) {
 	}
 }
 
-// checkSticky fails if a user was sent away from a server that was and is in the DNS, not drained, and up.
+// checkSticky fails if a user was sent away from a server that was and is in the DNS, not drained, and up. A backup
+// only stands in.
 func (w *world) checkSticky(c *client) {
 	u := c.user
-	if u == nil || u.backend == nil || c.lease.Endpoint().Addr == u.server {
+	if u == nil || u.backend == nil || u.backend.isBackup() || c.lease.Endpoint().Addr == u.server {
 		return
 	}
 	own := find(w.Endpoints(), u.backend, u.server)
@@ -280,7 +281,7 @@ func (w *world) checkShares() {
 	}
 	time.Sleep(resolveInterval)
 	w.Endpoints()
-	time.Sleep(defaultMaxBackoff + slowStartTime + time.Second)
+	time.Sleep(defaultMaxBackoff + maxPause + time.Second)
 	const clients = 4000
 	got, total := map[*Endpoint]float64{}, 0.0
 	for range clients {
@@ -296,7 +297,7 @@ func (w *world) checkShares() {
 	}
 	for i, e := range w.Endpoints() {
 		want := clients * e.Backend.weight / total
-		tolerance := 30.0 // the turns that a slow start has cost
+		tolerance := 10.0 // the clients begin and end in the middle of a round
 		switch {
 		case w.o.Policy == Hash:
 			tolerance = 5 * math.Sqrt(want)

@@ -36,15 +36,9 @@ const (
 	monitoredBackoff = 2 * time.Second
 
 	// fastInterval is the time between probes while clients wait for a backend. It also applies during restartWindow
-	// while the endpoint refuses connections, which costs its server nothing. Clients reconnect within a second or two,
-	// so with one probe per second most of them would go to the first backend that recovers.
-	fastInterval = 250 * time.Millisecond
-	// stormProbeInterval replaces fastInterval for stormProbeTime after an outage of all endpoints has ended. All
-	// clients of the service then reconnect within about a second, so each fastInterval of delay would send a quarter
-	// of them to the first backend that recovered.
-	stormProbeInterval = 25 * time.Millisecond
-	// stormProbeTime is how long stormProbeInterval applies. It covers the first reconnect attempt of each client.
-	stormProbeTime = 2 * time.Second
+	// while the endpoint refuses connections, which costs its server nothing. Clients reconnect within about a second,
+	// so a tenth of them can miss a backend that is back.
+	fastInterval = 100 * time.Millisecond
 	// restartWindow is how long an endpoint is probed frequently after it has gone down. It covers the restart of a
 	// slow application or the reboot of a host. It is also how long a service counts as having clients after the last
 	// one has left or failed, which is longer than their reconnect backoff.
@@ -62,7 +56,6 @@ type probeState struct {
 	generation int       // incremented when the endpoint is marked down, so that an older probe cannot mark it up
 	requested  probeRequest
 	inFlight   bool
-	isUnused   bool // the server does not seem to listen on this endpoint's IP family
 }
 
 // A demand tells the health checker whether clients have arrived. Updating it usually costs one atomic load per client.
@@ -93,23 +86,10 @@ func (h *healthChecker) hasClients(endpoints []*Endpoint, now time.Time) bool {
 
 // mayBeRestarting reports whether e went down less than restartWindow ago, and so should get early probes. The window
 // starts again when an outage of all endpoints ends, since the other backends are likely to recover soon after the
-// first. An endpoint that cannot prove its readiness gets them only while the clients return after such an outage. The
-// caller must hold h.mu.
+// first.
 func (h *healthChecker) mayBeRestarting(e *Endpoint, now time.Time) bool {
-	if !e.isDown() || e.probe.isUnused || e.hasRelapsed() {
-		return false
-	}
-	if !h.pool().canProveReadiness(e) {
-		return h.isInStorm(now)
-	}
-	since := max(e.downSince.Load(), h.outageEnded)
-	return monotonic.Nanos(now)-since < int64(restartWindow)
-}
-
-// isInStorm reports whether t is within stormProbeTime of the end of an outage of all endpoints. The caller must hold
-// h.mu.
-func (h *healthChecker) isInStorm(t time.Time) bool {
-	return h.outageEnded != 0 && monotonic.Nanos(t)-h.outageEnded < int64(stormProbeTime)
+	since := max(e.downSince.Load(), h.outageEnded.Load())
+	return e.isDown() && !e.isUnused.Load() && monotonic.Nanos(now)-since < int64(restartWindow)
 }
 
 // watchOnly stops watching all addresses but those in watched, which the checker has joined. The caller must hold h.mu.
@@ -127,10 +107,10 @@ func (h *healthChecker) watchOnly(watched map[netip.AddrPort]*outage.Watches) {
 func (h *healthChecker) nextProbeAt(e *Endpoint, isAwaited bool) time.Time {
 	s := &e.probe
 	switch {
+	case !e.isDown() && e.isInCrashLoop():
+		return earlier(s.next, s.last.Add(minBackoff))
 	case !e.state.load().isConfirmed(), s.streak > 0: // keep the scheduled time: e has just gone down, or has begun to pass its checks
 		return s.next
-	case isAwaited && e.lastConnect.load() == refused && h.isInStorm(s.last):
-		return earlier(s.next, s.last.Add(stormProbeInterval))
 	case h.pool().Waiting() > 0, isAwaited && e.lastConnect.load() == refused:
 		return earlier(s.next, s.last.Add(fastInterval))
 	case isAwaited:

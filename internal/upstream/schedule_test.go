@@ -169,7 +169,7 @@ func sumOf(counts []*atomic.Int64) (sum int64) {
 
 func TestServicesShareTheEarlyProbesOfAnAddress(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		const backoffProbes, earlyProbes = 500 * 8, 4 * 61
+		const backoffProbes, earlyProbes = 500 * 8, 10 * 61
 		rigs, counts := share500(t, func(int) string { return "10.0.0.1:80" })
 		pass(30 * time.Second)
 		for _, r := range rigs[:499] { // whichever sends the probes has to hand them over
@@ -206,8 +206,8 @@ func TestEarlyProbesOfManyAddressesAreLimited(t *testing.T) {
 		pass(16 * time.Second)
 		sumOf(counts)
 		pass(10 * time.Second)
-		if got := sumOf(counts); got != 20*40 {
-			t.Errorf("%d probes in 10 s, want 40 for each of 20 addresses", got)
+		if got := sumOf(counts); got != 20*100 {
+			t.Errorf("%d probes in 10 s, want 100 for each of 20 addresses", got)
 		}
 	})
 }
@@ -331,26 +331,8 @@ func TestWebSocketsSpreadWhileBackendsReturn(t *testing.T) {
 			r.openWebSockets(1)
 			pass(time.Second / 60)
 		}
-		if loads := r.loads(); slices.Max(loads) > 22 {
+		if loads := r.loads(); slices.Max(loads) > 25 {
 			t.Errorf("the backends have %v clients, want about 20 each", loads)
-		}
-	})
-}
-
-func TestRushOfProbesEndsAfterTwoSeconds(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		r := newRig(t, 2, Options{})
-		probes := r.failWith(1, errOff)
-		r.Start()
-		r.stop(0)
-		r.stop(1)
-		r.seconds(3, func() { r.openWebSockets(1) })
-		r.off[0].Store(false)
-		r.openWebSockets(1)
-		pass(stormProbeTime + fastInterval)
-		probes.Store(0)
-		if pass(10 * time.Second); probes.Load() != 40 {
-			t.Errorf("%d probes in 10 s, want 40", probes.Load())
 		}
 	})
 }

@@ -17,14 +17,12 @@ type State struct {
 	active atomic.Pointer[Pool]
 	view   ViewState // links the own views of pools that have no ViewOptions.ViewState
 
-	queue          waitQueue
-	health         healthChecker
-	relays         relayTable
-	round          atomic.Uint64 // virtual time of the round robin: the turn of the endpoint that was picked last
-	longLivedRound atomic.Uint64 // the virtual time of the policy longLivedRoundRobin
-	slowTurnsUntil atomic.Uint64 // longLivedRoundRobin is needed until round reaches this value
-	picks          atomic.Uint64 // the number of picks by the policy LeastConnections
-	retestUntil    atomic.Int64  // retestIfAllDown does nothing before this time, in monotonic nanoseconds
+	queue       waitQueue
+	health      healthChecker
+	relays      relayTable
+	round       atomic.Uint64 // virtual time of the round robin: the turn of the endpoint that was picked last
+	stormUntil  atomic.Int64  // until when all endpoints count as failing alike, in monotonic nanoseconds; see streak.isAvoided
+	retestUntil atomic.Int64  // retestIfAllDown does nothing before this time, in monotonic nanoseconds
 
 	routingChanged atomic.Int64 // when the mapping from hash keys to endpoints may last have changed, in monotonic nanoseconds
 

@@ -71,6 +71,7 @@ type server struct {
 	name    string
 	health  upstream.Health
 	counted outage.Summary
+	avoided string // why new clients avoid it, or ""
 
 	drained, untested, inRotation bool
 }
@@ -80,7 +81,7 @@ func (b *BackEnd) whole() server {
 	current, _ := b.Addresses()
 	takesClients := len(current) == 0 || slices.ContainsFunc(current, func(e *upstream.Endpoint) bool { return !e.Drained() })
 	return server{
-		BackEnd: b, name: b.ListedAs(), health: b.Health(), counted: b.stats(),
+		BackEnd: b, name: b.ListedAs(), health: b.Health(), counted: b.stats(), avoided: avoidance(current...),
 		drained: b.Drained() || !takesClients, untested: b.Untested(), inRotation: b.InRotation(),
 	}
 }
@@ -88,9 +89,24 @@ func (b *BackEnd) whole() server {
 // replica returns the state of the server at e, one of the addresses of b.
 func (b *BackEnd) replica(e *upstream.Endpoint) server {
 	return server{
-		BackEnd: b, name: b.AddressURI(e.Addr) + " of " + b.carrier.Host, health: e.Health(), counted: e.Summary(),
+		BackEnd: b, name: b.AddressURI(e.Addr) + " of " + b.carrier.Host, health: e.Health(), counted: e.Summary(), avoided: avoidance(e),
 		drained: e.Drained(), untested: e.Untested(), inRotation: e.InRotation(),
 	}
+}
+
+// avoidance returns why new clients avoid the given addresses, or "" if one of them has its full share.
+func avoidance(endpoints ...*upstream.Endpoint) (reason string) {
+	if len(endpoints) > 0 && !slices.ContainsFunc(endpoints, (*upstream.Endpoint).InRotation) {
+		return "it has failed a connection or is shutting down, and has yet to pass a probe"
+	}
+	for _, e := range endpoints {
+		if e.InRotation() && !e.Drained() {
+			if reason = e.Avoidance(); reason == "" {
+				break
+			}
+		}
+	}
+	return reason
 }
 
 func (s *Service) servers() (list []server) {
@@ -120,10 +136,14 @@ func (v server) state() (state, reason string) {
 		return "down", "it has no tunnel"
 	case h.Condition != "" && h.Clients == upstream.Served && !v.service.Config.Upstream().RefuseUnhealthy:
 		return string(h.Condition), h.Reason + ", but it still serves clients"
+	case h.Condition != "" && h.Condition != outage.Down && v.avoided != "":
+		return string(h.Condition), h.Reason + "; new clients avoid it"
 	case h.Condition != "":
 		return string(h.Condition), h.Reason
 	case !v.counted.Up:
 		return "down", v.counted.Error
+	case v.avoided != "":
+		return "avoided", v.avoided
 	case v.untested:
 		return "untested", "its first health check has not ended"
 	}

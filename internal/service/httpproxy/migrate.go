@@ -80,6 +80,9 @@ func (t *upgradeClaim) Placement() session.Placement {
 	return session.Placement{Backend: t.lease.URI(), HashKey: r.Key, Pin: r.Pin, RelayedTo: t.lease.RelayedTo()}
 }
 
+// ClosedEarly implements [session.Claim].
+func (t *upgradeClaim) ClosedEarly() { t.lease.ClosedEarly() }
+
 // Abandoned implements [loophttp.RequestHandler].
 func (t *upgradeClaim) Abandoned(c session.Session) { t.lease.Admission().RecordFirstReplyWait(c) }
 

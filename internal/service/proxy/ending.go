@@ -174,7 +174,7 @@ func (p *pair) recordStart() {
 func (p *pair) recordEnd(code wsproto.Code, cause error) {
 	ticket := p.ticket
 	p.ticket = 0
-	if ticket == 0 || p.client == nil || p.hasClientClosed() || p.isCutOff() {
+	if !p.isConnected() || p.client == nil || p.hasClientClosed() || p.isCutOff() {
 		return
 	}
 	if p.end.byteStream().isTLSShutdown(cause) {
@@ -185,7 +185,13 @@ func (p *pair) recordEnd(code wsproto.Code, cause error) {
 	if cause != nil && !hasReplied {
 		code = wsproto.CodeAbnormal
 	}
-	p.s.o.Outcomes.End(ticket, originOf(p), uint16(code), clock()-p.began)
+	age := clock() - p.began
+	if ticket != 0 {
+		p.s.o.Outcomes.End(ticket, originOf(p), uint16(code), age)
+	}
+	if p.s.hasHandshakes && outcomes.IsFailedStart(uint16(code), age) {
+		p.lease.ClosedEarly()
+	}
 }
 
 // recordDeparture counts a client as refused if it leaves after waiting for a backend, since it has probably given up.

@@ -8,8 +8,8 @@ import (
 )
 
 const (
-	// maxWatched limits how many addresses are probed frequently at a time. At four probes a second each, that many
-	// cost less than 1% of a core. Further addresses keep their backoff until one of these is back.
+	// maxWatched limits how many addresses are probed frequently at a time. At ten probes a second each, that many
+	// cost about 2% of a core. Further addresses keep their backoff until one of these is back.
 	maxWatched = 20
 	// recoveryInterval is the least time between two announcements that an address is back. Each watcher that finds it
 	// back reports so, and announcing all of those would take quadratic time.

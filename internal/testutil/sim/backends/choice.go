@@ -11,13 +11,7 @@ func (b *backend) checkChoice() {
 		b.w.Failf("over-maximum", "%s gets a client although it has %d", backendName(b.index), b.load())
 	}
 	for _, other := range b.backends {
-		switch {
-		case !other.isPreferredTo(b):
-		case other.maySitOut():
-			b.excuses.Excuse("sits-out-after-errors")
-		case other.mayOweTurns():
-			b.excuses.Excuse("slow-start-in-sparse-traffic")
-		default:
+		if other.isPreferredTo(b) {
 			b.w.Failf("wrong-backend", "%s gives a client to %s, which has %d, and not to %s, which has %d",
 				b.Get("replicas"), backendName(b.index), b.load(), backendName(other.index), other.load())
 		}
@@ -39,32 +33,6 @@ func (b *backend) isPreferredTo(other *backend) bool {
 		return b.load() > other.load()
 	}
 	return false
-}
-
-// maySitOut follows backend-selection.md: after errors, a backend "sits out one round of the pool between its clients".
-// A backup counts toward the length of those rounds.
-func (b *backend) maySitOut() bool {
-	const maxRounds = 16
-	hasFailed := b.index == 0 && b.Is("illness", "fails-fast")
-	round := b.replicas()
-	if b.backup != nil {
-		round++
-	}
-	return hasFailed && b.Is("replicas", "least-connections") && b.missedTurns/round <= maxRounds
-}
-
-// mayOweTurns reports whether b may have had its latest client in a slow start. That counts as up to 20 turns,
-// however long the others take to catch up, unless b has accepted a WebSocket since. WebSockets take turns of their own
-// meanwhile, so beside requests any backend may lag.
-func (b *backend) mayOweTurns() bool {
-	const maxRounds = 20
-	wasIll := !b.Is("illness", "none", "redirects", "closes-idle")
-	hasReturned := (b.index == 0 || b.Is("client", "mixed")) && (wasIll || b.Is("event", "drain"))
-	acceptsEach := b.Is("client", "websocket", "forwarded-websocket") && b.Is("behavior", "patient") && !wasIll
-	if acceptsEach || !hasReturned && !b.Is("event", "drain-all") {
-		return false
-	}
-	return b.Is("replicas", "round-robin") && b.missedRounds() <= maxRounds
 }
 
 // noteTurn records that b has got a client, whose attempt began at that time. A client that has waited in a listen queue since

@@ -8,7 +8,7 @@ import (
 )
 
 // This file restarts the backends after the traffic. It follows load-balancing.md: a backend that returns is in use within a
-// second, and gets its share of WebSockets once it has accepted one.
+// second, and has its full share.
 
 const (
 	// outageSeconds is how long a backend is gone. A plain backoff has then just begun a pause of 8 s.
@@ -17,6 +17,8 @@ const (
 	startGap = 300 * time.Millisecond
 	// returnTime is how soon a backend that passes its first check is in use.
 	returnTime = time.Second
+	// loadTime is how long clients avoid a TCP backend that has returned without a health check.
+	loadTime = 5 * time.Second
 	// maxCrowd is the number of long-lived clients whose spread is judged, unless the limits allow fewer.
 	maxCrowd = 24
 	// calmTime outlasts the longest backoff, so that all backends are up before a deploy, and then the minute in which
@@ -44,7 +46,6 @@ func (c *complement) checkDeploy() {
 
 // restart kills the backends and starts them again, while clients keep coming.
 func (c *complement) restart(backends ...*backend) {
-	hasOldDebt := slices.ContainsFunc(c.backends, (*backend).isPayingTurns)
 	for _, b := range backends {
 		c.w.Notef("%s stops for a deploy", backendName(b.index))
 		b.process.Kill()
@@ -69,11 +70,8 @@ func (c *complement) restart(backends ...*backend) {
 	if c.Is("deploy", "rolling") || c.Is("hold", "on") {
 		defer c.checkNoneFailed(first)
 	}
-	c.checkSpread(hasOldDebt)
+	c.checkSpread()
 }
-
-// isPayingTurns reports whether the round robin is passing b over because of an earlier slow start.
-func (b *backend) isPayingTurns() bool { return b.missedRounds() > 1 && b.mayOweTurns() }
 
 // checkNoneFailed checks the clients from the given one on, for which there was another backend or the time to wait for one.
 func (c *complement) checkNoneFailed(first int) {
@@ -86,14 +84,13 @@ func (c *complement) checkNoneFailed(first int) {
 }
 
 // checkSpread checks that long-lived clients spread evenly, also among requests. It returns when all clients have left.
-// hasOldDebt says that a backend still owed turns before the restart, which does not cancel them.
-func (c *complement) checkSpread(hasOldDebt bool) {
+func (c *complement) checkSpread() {
 	defer c.running.Wait()
 	if c.Is("client", "get", "post") || !c.Is("replicas", "round-robin", "least-connections") {
 		return
 	}
-	if c.Is("client", "tcp") && c.Is("checks", "default") { // without a health check, TCP backends keep the backoff and the slow start
-		return
+	if c.Is("client", "tcp") && c.Is("checks", "default") {
+		time.Sleep(loadTime)
 	}
 	kind, size := webSocket, min(c.size, maxCrowd)
 	if c.Is("limit", "none") {
@@ -109,7 +106,7 @@ func (c *complement) checkSpread(hasOldDebt bool) {
 	for range size {
 		c.send(kind)
 		if c.Is("client", "mixed") && c.Is("limit", "none") && c.Is("replicas", "round-robin") {
-			c.send(get) // its slow start must not affect the others
+			c.send(get)
 		}
 	}
 	c.stay = 0
@@ -119,15 +116,9 @@ func (c *complement) checkSpread(hasOldDebt bool) {
 	}
 	tolerance := 2 // the crowd may begin and end in the middle of a round
 	if c.Is("client", "mixed") || c.Is("replicas", "round-robin") {
-		tolerance *= 2 // so may the separate round robin that WebSockets get among requests
+		tolerance *= 2 // requests take turns too
 	}
-	switch {
-	case slices.Max(shares)-slices.Min(shares) <= tolerance && slices.Min(shares) > 0:
-	case c.backends[0].maySitOut():
-		c.excuses.Excuse("sits-out-after-errors")
-	case hasOldDebt:
-		c.excuses.Excuse("slow-start-before-restart")
-	default:
+	if slices.Max(shares)-slices.Min(shares) > tolerance || slices.Min(shares) == 0 {
 		c.w.Failf("uneven-spread", "after a restart, the backends get %v of %d long-lived clients", shares, size)
 	}
 }

@@ -57,13 +57,6 @@ var mayBeWorse = []exception{
 		when:     "client=tcp replicas=round-robin illness=fails-fast traffic=surge workers=serial listen-queue=short",
 		failures: 12,
 	},
-	{
-		// load-balancing.md: with an active check, a TCP backend gets its share "once it has accepted one" client, here after
-		// an undrain. This one passes its checks and then drops its clients, of which the control's slow start sends it fewer.
-		name:     "undrained-while-ill",
-		when:     "client=tcp replicas=round-robin illness=fails-fast event=drain checks=connect-only",
-		failures: 5,
-	},
 }
 
 // exceptions returns the entries of mayBeWorse that match the plan.

@@ -61,8 +61,7 @@ func (c *complement) checkOutage() {
 
 // checkBlip checks that b keeps its clients after one failed check, which is below kz:connect.probe.failures.
 func (c *complement) checkBlip(b *backend) {
-	mayBeInSlowStart := b.mayOweTurns() || c.Is("limit", "maximum") // see checkUndrain
-	if !c.Is("checks", "tuned") || mayBeInSlowStart || b.maySitOut() {
+	if !c.Is("checks", "tuned") {
 		return
 	}
 	c.w.Notef("%s fails one probe", backendName(b.index))

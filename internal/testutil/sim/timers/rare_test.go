@@ -73,11 +73,6 @@ func TestRareScenarios(t *testing.T) {
 			"up=large replies=on client-pace=pauses closer=backend other=mute begins=lost-syn frames=slow-frame heartbeats=on",
 		"a busy backend that has nothing to confirm first works off its backlog": "sessions 365934865 up=many client-pace=slow " +
 			"backend-pace=busy closer=backend other=fails failure=only-writes",
-		"a backup lengthens the rounds that a failing backend sits out": "backends 347325861 client=get traffic=surge " +
-			"replicas=least-connections pool=backup workers=pooled latency=bimodal listen-queue=short illness=fails-fast limit=maximum " +
-			"resend=redirects option=headers",
-		"turns that a backend owes from an undrain outlast its restart": "backends 211407587 behavior=all-retry replicas=round-robin " +
-			"latency=drifting listen-queue=short limit=rate resend=status session=grace event=drain checks=connect-only hold=on deploy=rolling",
 		"KAAZING's library gives up a close that waits behind its upload": "sessions 782089736 client=emulated tls=on path=handover " +
 			"up=many backend-pace=busy",
 		"a TCP client that only writes learns that its backend has left": "sessions 887276527 client=tcp path=tiers down=few " +
