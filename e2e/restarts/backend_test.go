@@ -25,6 +25,7 @@ const (
 	backendHost   = "backends.test" // of an upstream that is named
 	healthPath    = "/health"
 	sessionPath   = "/session"
+	iconPath      = "/favicon.ico" // which is missing
 	socketPath    = "/chat"
 	sessionCookie = "sid"
 	brokenQuery   = "broken" // makes a WebSocket handshake fail with 500
@@ -42,6 +43,7 @@ type backend struct {
 	checksToFail atomic.Int32 // the next health checks
 	checks       atomic.Int32 // that it has received
 	fault        atomic.Pointer[fault]
+	closesEarly  atomic.Bool                                                   // it accepts each WebSocket, and then closes it with 1011
 	intercept    atomic.Pointer[func(http.ResponseWriter, *http.Request) bool] // see interceptWith
 
 	mu       sync.Mutex
@@ -126,10 +128,19 @@ func (b *backend) stop() {
 	b.http.Close()
 	b.http = nil
 	const serviceRestart = 1012
+	b.closeSockets(serviceRestart)
+}
+
+// closeSockets closes all WebSockets. The caller must hold b.mu.
+func (b *backend) closeSockets(code ws.StatusCode) {
 	for c := range b.sockets {
-		c.Write(ws.MustCompileFrame(ws.NewCloseFrame(ws.NewCloseFrameBody(serviceRestart, ""))))
-		c.Close()
+		closeSocket(c, code)
 	}
+}
+
+func closeSocket(c net.Conn, code ws.StatusCode) {
+	c.Write(ws.MustCompileFrame(ws.NewCloseFrame(ws.NewCloseFrameBody(code, ""))))
+	c.Close()
 }
 
 // socketSources returns the address of the gateway of each open WebSocket, apart from those that a newcomer has just opened.
@@ -159,6 +170,8 @@ func (b *backend) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		} else {
 			b.checksToFail.Add(1)
 		}
+	case iconPath:
+		w.WriteHeader(http.StatusNotFound)
 	case sessionPath:
 		b.continueSession(w.Header(), r)
 	}
@@ -196,6 +209,10 @@ func (b *backend) serveSocket(w http.ResponseWriter, r *http.Request) {
 	c, _, _, err := ws.HTTPUpgrader{Header: w.Header()}.Upgrade(r, w)
 	if c != nil {
 		defer c.Close()
+	}
+	if err == nil && b.closesEarly.Load() {
+		closeSocket(c, ws.StatusInternalServerError)
+		return
 	}
 	if err != nil || !b.addSocket(c) {
 		return

@@ -44,7 +44,7 @@ func restartAllBackends(r *run) {
 func startAllBackends(r *run) {
 	for _, b := range r.backends {
 		b.start()
-		r.pause(300 * time.Millisecond)
+		r.pause(startGap)
 	}
 	r.recordUnusedTimes()
 }
@@ -75,24 +75,26 @@ func restartBackendsInTurn(r *run) {
 	r.recordUnusedTimes()
 }
 
-// restartDrainedBackends follows the manual. HAProxy has no such command line, and just sees each backend stop.
+// restartDrainedBackends follows the manual.
 func restartDrainedBackends(r *run) {
 	for _, b := range r.backends {
-		uri := "ws://" + hostPort(b.ip, r.suite.ports.pages) + socketPath
-		if r.deployment.socketsVia == httpProxy {
-			uri = "http://" + hostPort(b.ip, r.suite.ports.pages) + "/"
-		}
-		command := func(args ...string) {
-			if r.contender != haproxy {
-				r.member(0).command(append(args, "--backend", uri)...)
-			}
-		}
-		command("drain", "--deadline", "1s", "--wait")
+		r.steer(b, "drain", "--deadline", "1s", "--wait")
 		b.stop()
 		r.pause(downtime)
 		b.start()
-		command("undrain")
+		r.steer(b, "undrain")
 		r.pause(deployGap)
+	}
+}
+
+// steer runs a command for the backend of the WebSockets. HAProxy has no such command line, and just sees it stop.
+func (r *run) steer(b *backend, args ...string) {
+	uri := "ws://" + hostPort(b.ip, r.suite.ports.pages) + socketPath
+	if r.deployment.socketsVia == httpProxy {
+		uri = "http://" + hostPort(b.ip, r.suite.ports.pages) + "/"
+	}
+	if r.contender != haproxy {
+		r.member(0).command(append(args, "--backend", uri)...)
 	}
 }
 
@@ -156,9 +158,6 @@ func spreadStory(d deployment, o backendOperation) story {
 		name: "backend." + d.name + "." + o.name, deployment: d, operate: o.operate,
 		crowd: []group{residents("socket", o.sockets, reconnectAfterASecond), newcomers("new-socket", 10, (*user).openSocket)},
 		goals: []goal{atMostTimes(1.25, haproxy, fullestBackend), inUse},
-	}
-	if d.upstream.hasHandover && o.name == jointRestart.name {
-		s.prices = []price{{fullestBackend, haproxy, "clients that wait in a handover all go to the first backend that returns"}}
 	}
 	s.inGate = s.name == "backend.proxy.rolling"
 	return s

@@ -13,6 +13,7 @@ func allStories() []story {
 	return slices.Concat(
 		gatewayStories(),
 		backendStories(),
+		recoveryStories(),
 		stickyStories(),
 		illStories(),
 	)
