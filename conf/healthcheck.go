@@ -48,11 +48,11 @@ var healthCheckRows = []Entry{
 		within(1, maxChecksInARow),
 	row("kz:connect.probe.passes", Integer, "1", "Passed checks in a row that bring a backend back").
 		within(1, maxChecksInARow),
-	row(probePort, Integer, "", "Port of the active health check, if it is [not the backend's](backend-selection.md#a-check-with-its-own-port-and-headers). "+
+	row("kz:connect.probe.port", Integer, "", "Port of the active health check, if it is [not the backend's](backend-selection.md#a-check-with-its-own-port-and-headers). "+
 		"With it, `kz:connect.probe` can also check a TCP backend").
 		unset("the backend's").within(1, 65535),
-	oneOf(probeTLS, "on", "Whether `kz:connect.probe.port` uses TLS if the backend does", means("on", false), means("off", true)),
-	row(probeHeader, Name, "", "Header for each request of `kz:connect.probe`, as `Name: value`. It replaces the default one, such as `Host`").
+	oneOf("kz:connect.probe.tls", "on", "Whether `kz:connect.probe.port` uses TLS if the backend does", means("on", false), means("off", true)),
+	row("kz:connect.probe.header", Name, "", "Header for each request of `kz:connect.probe`, as `Name: value`. It replaces the default one, such as `Host`").
 		times(0, Many),
 	row("kz:connect.retry.duration", Interval, "0", "How long a client is "+
 		"[held](backend-selection.md#while-every-backend-refuses-connections) while every backend refuses connections, up to `10 min`").
