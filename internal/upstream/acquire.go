@@ -78,7 +78,7 @@ func (l *Lease) Bind(e *Endpoint) { l.retryState().bound = e }
 
 // policy returns the load balancing policy for this client, which may differ from that of the pool.
 func (l *Lease) policy() Policy {
-	if l.pool.o.Policy == Hash && l.newSession {
+	if l.pool.o.Policy == Hash && l.session.isNew() {
 		return LeastConnections
 	}
 	return l.pool.o.Policy

@@ -304,17 +304,17 @@ func (l *Lease) IssueCookie(r CookieRequest) []byte {
 		return nil
 	}
 	onBackup := l.endpoint.standsInFor(l)
-	if l.pin == l.endpoint.id && l.onBackup == onBackup && !r.IsDue {
+	if l.pin == l.endpoint.id && l.session.isOnBackup() == onBackup && !r.IsDue {
 		return nil
 	}
-	l.pin, l.onBackup = l.endpoint.id, onBackup
+	l.pin, l.session = l.endpoint.id, flagsOf(false, onBackup)
 	return c.header(cookieValue{endpoint: l.pin, issued: uint32(time.Now().Unix()), onBackup: onBackup}, r.OverTLS)
 }
 
 // standsInFor reports whether e serves the client of l only as a backup. It does not if the client was pinned to e
 // while e still had a weight, as in a blue-green deploy.
 func (e *Endpoint) standsInFor(l *Lease) bool {
-	return e.Backend.isBackup() && (l.pin != e.id || l.onBackup || l.newSession)
+	return e.Backend.isBackup() && (l.pin != e.id || l.session.isOnBackup() || l.session.isNew())
 }
 
 // isBackup reports whether b has the weight 0. A backend that a reload has removed has no weight at all.

@@ -141,7 +141,7 @@ func (m *meter) PinnedUsers() int {
 // outlastsDrain reports whether the client has a sticky session on the drained endpoint e, and may still be routed
 // there.
 func (l *Lease) outlastsDrain(e *Endpoint) bool {
-	if l.pin != e.id || l.newSession {
+	if l.pin != e.id || l.session.isNew() {
 		return false
 	}
 	_, ok := e.KeepsSessions()

@@ -73,7 +73,7 @@ func (a Admission) isRefusedEverywhere(isFirst bool) bool {
 // otherwise take every user. If so, it puts the client on hold again.
 func (p *Pool) holdsForOwnEndpoint(l *Lease, picked *Endpoint) bool {
 	r := l.retry
-	if !r.wasOnHold() || picked == nil || l.pin == 0 || l.pin == picked.id || l.newSession || l.onBackup {
+	if !r.wasOnHold() || picked == nil || l.pin == 0 || l.pin == picked.id || l.session.isNew() || l.session.isOnBackup() {
 		return false
 	}
 	if p.o.RetryDuration == 0 || runclock.Until(r.holdUntil) <= 0 {

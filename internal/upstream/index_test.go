@@ -37,7 +37,7 @@ func largePool(t testing.TB, backends, addresses int, o Options) *Pool {
 // choiceFor returns the choice that the next Acquire of l would begin.
 func choiceFor(l *Lease) picker {
 	c := picker{pool: l.pool.Pool, from: l.pool.current(), lease: *l, policy: l.pool.o.Policy}
-	if c.policy == Hash && l.newSession {
+	if c.policy == Hash && l.session.isNew() {
 		c.policy = LeastConnections
 	}
 	return c

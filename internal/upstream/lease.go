@@ -15,8 +15,9 @@ type Lease struct {
 	retry    *retryState // nil until an attempt fails, or the client waits or sends a handshake
 
 	// These are the fields of the Request, stored inline to avoid padding.
-	key, pin                                  uint64
-	newSession, onBackup, healthyOnly, framed bool
+	key, pin            uint64
+	session             sessionFlags
+	healthyOnly, framed bool
 
 	hasSlot    bool
 	hasConn    bool
@@ -28,7 +29,7 @@ type Lease struct {
 // NewLease returns a lease for a client with the routing parameters r. It has no endpoint until [Lease.Acquire] picks
 // one.
 func (v *View) NewLease(r Request) Lease {
-	return Lease{pool: v, key: r.Key, pin: r.Pin, newSession: r.NewSession, onBackup: r.OnBackup, healthyOnly: r.HealthyOnly, framed: r.Framed}
+	return Lease{pool: v, key: r.Key, pin: r.Pin, session: flagsOf(r.NewSession, r.OnBackup), healthyOnly: r.HealthyOnly, framed: r.Framed}
 }
 
 // NewLease is [View.NewLease] for the pool's own view.
@@ -36,7 +37,7 @@ func (p *Pool) NewLease(r Request) Lease { return p.own.NewLease(r) }
 
 // Request returns the client's routing parameters, such as its hash key and the endpoint of its sticky session.
 func (l *Lease) Request() Request {
-	return Request{Key: l.key, Pin: l.pin, NewSession: l.newSession, OnBackup: l.onBackup, HealthyOnly: l.healthyOnly, Framed: l.framed}
+	return Request{Key: l.key, Pin: l.pin, NewSession: l.session.isNew(), OnBackup: l.session.isOnBackup(), HealthyOnly: l.healthyOnly, Framed: l.framed}
 }
 
 // AllowDown clears Request.HealthyOnly, so that later attempts may use endpoints that are down.

@@ -198,7 +198,7 @@ func (c *picker) rank(e *Endpoint, isDown bool) candidate {
 	switch isPinned := policy == Hash && l.pin == e.id; {
 	case isPinned && isDown:
 		r.tier = pinnedDown
-	case isPinned && l.onBackup && r.tier == backup:
+	case isPinned && l.session.isOnBackup() && r.tier == backup:
 		r.tier = pinnedBackup
 	case isPinned:
 		r.tier = pinned

@@ -57,6 +57,27 @@ type Request struct {
 	Framed bool
 }
 
+// sessionFlags hold Request.NewSession and Request.OnBackup in one byte, since every idle session has a [Lease].
+type sessionFlags uint8
+
+const (
+	newSessionFlag sessionFlags = 1 << iota
+	onBackupFlag
+)
+
+func flagsOf(isNew, isOnBackup bool) (f sessionFlags) {
+	if isNew {
+		f |= newSessionFlag
+	}
+	if isOnBackup {
+		f |= onBackupFlag
+	}
+	return f
+}
+
+func (f sessionFlags) isNew() bool      { return f&newSessionFlag != 0 }
+func (f sessionFlags) isOnBackup() bool { return f&onBackupFlag != 0 }
+
 // RequestOf returns the routing parameters for the request c from the client at addr: its hash key, and the endpoint
 // that its sticky cookie or session header names, if any.
 func (s Sticky) RequestOf(addr netip.Addr, c *session.Request) (r Request) {
@@ -134,17 +155,19 @@ func (l *Lease) AffinityCookieFor(setCookie []byte) []byte {
 // pinned there already, has no session, or is at a backup. The hash of its session keeps it on one backup.
 func (l *Lease) FailoverCookie() string {
 	o := &l.pool.o
-	if o.Policy != Hash || o.Sticky.Cookie == "" || l.newSession {
+	if o.Policy != Hash || o.Sticky.Cookie == "" || l.session.isNew() {
 		return ""
 	}
-	if l.endpoint.standsInFor(l) || l.pin == l.endpoint.id && !l.onBackup {
+	if l.endpoint.standsInFor(l) || l.pin == l.endpoint.id && !l.session.isOnBackup() {
 		return ""
 	}
 	return fmt.Sprintf("%s%s=%x.%x", o.Sticky.Cookie, failoverSuffix, sessionTag(l.key), l.endpoint.id)
 }
 
 // IsSticky reports whether the client has a sticky session, and so should reach one particular endpoint.
-func (l *Lease) IsSticky() bool { return l.pool.o.Policy == Hash && !l.newSession || l.hasCookie() }
+func (l *Lease) IsSticky() bool {
+	return l.pool.o.Policy == Hash && !l.session.isNew() || l.hasCookie()
+}
 
 // sessionTag shortens the hash key of a session to 24 bits. That is enough to distinguish the sessions of one browser,
 // and too little to reveal a session ID.

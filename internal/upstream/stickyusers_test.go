@@ -15,6 +15,7 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+	"unsafe"
 
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/session"
@@ -192,5 +193,12 @@ func TestSecondTierWithTheSameCookieIsLogged(t *testing.T) {
 		if got := log.String(); strings.Count(got, "\n") != 1 || !strings.Contains(got, "cookie="+name) {
 			t.Errorf("%s: the log has %q, want one warning that names the cookie", kind, got)
 		}
+	}
+}
+
+// A larger lease would put each proxied session into the allocator's next size class.
+func TestLeaseStaysSmall(t *testing.T) {
+	if size := unsafe.Sizeof(Lease{}); size > 48 {
+		t.Errorf("a lease has %d bytes, want at most 48", size)
 	}
 }
