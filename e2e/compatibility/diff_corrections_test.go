@@ -41,6 +41,11 @@ var commonCorrections = []commonCorrection{{
 }, {
 	shownBy: "single sign-on with a certificate", is: `Cache-Control: private`,
 	reason: "a shared cache could store a response behind a login",
+}, {
+	shownBy: "single-page app",
+	was:     `service site-api/connect = http://localhost:3000/api \| service site-ws/connect = http://localhost:3000/ws`,
+	is:      `kz:pool app/connect = http://localhost:3000 \| service site-api/connect = pool://app/api \| service site-ws/connect = pool://app/ws`,
+	reason:  "paths with the same servers had separate health states, drains and cookies",
 }}
 
 // scenarioCorrections is the same list for the scenarios of [applications].
