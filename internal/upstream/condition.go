@@ -225,3 +225,32 @@ func (h *history) noteSlowProbe() {
 	defer h.mu.Unlock()
 	h.window.AddSlowProbe(time.Now())
 }
+
+// A cause is the kind of the latest failure in a [streak], for operators.
+type cause uint32
+
+const (
+	serverError cause = iota
+	earlyClose
+	crashLoop
+	opaqueReturn
+)
+
+// explanations tell operators why clients avoid an endpoint.
+var explanations = [...]string{
+	serverError:  "its latest clients got a status of 500 or above",
+	earlyClose:   "it has closed its latest WebSockets with an error just after accepting them",
+	crashLoop:    "it has been down again within a minute of its return",
+	opaqueReturn: "it has just returned, and no active health check shows that it is ready",
+}
+
+// Avoidance returns why new clients avoid e although it is in rotation, or "" if they do not.
+func (e *Endpoint) Avoidance() string {
+	p := e.Backend.pool
+	for _, s := range []*streak{&e.connections, &e.requests} {
+		if s.isAvoided(p) && s.waitForRelief(e, s.yieldsToStandby()) <= 0 && !p.RoutesByHashOnly() {
+			return explanations[s.cause.load()]
+		}
+	}
+	return ""
+}

@@ -90,23 +90,26 @@ func (a Admission) isWindowFull(e *Endpoint) bool {
 
 // awaitsWindow reports whether a throttled client should wait for e, rather than go elsewhere, when e is at its limit
 // on concurrent connects. A sticky client always waits. With InOrder, the next endpoint may be a standby, so a client
-// waits for up to one connect timeout, unless e is frozen and has reached its connection limit.
+// waits for up to one connect timeout, unless e is frozen.
 func (a Admission) awaitsWindow(e *Endpoint, policy Policy) bool {
 	if policy == InOrder {
-		return !a.hasWaitedConnectTimeout() && !a.overfillsFrozen(e)
+		return !a.hasWaitedConnectTimeout() && !a.leavesFrozen(e)
 	}
 	return policy == Hash
 }
 
-// overfillsFrozen reports whether e has stopped accepting connections, and its leases and the queued clients together
-// exceed its maximum. Without pacing, each queued client would hold a slot for a dial that hangs, and the excess would
-// get a standby. The queue of a backend that is merely busy does not count, since those clients are served soon.
+// longestDefaultTimeout is the default connect timeout of an http.proxy. That of a proxy is shorter.
+const longestDefaultTimeout = 10 * time.Second
+
+// leavesFrozen reports whether e has stopped accepting connections, and the client should take a standby. Waiters would
+// give up and retry, and e would get all their attempts at once when it resumes.
 //
-// A client that has yet to join the queue is not counted, but is checked again as soon as it joins.
-func (a Admission) overfillsFrozen(e *Endpoint) bool {
+// An operator who has raised the connect timeout wants clients to wait. Then only those leave that exceed e's maximum,
+// as they would without pacing. A client that has yet to join the queue is checked again as soon as it joins.
+func (a Admission) leavesFrozen(e *Endpoint) bool {
 	l := a.lease
 	others := e.leases.Load() + l.pool.queue.slots() - l.slot()
-	return l.isAtMaximum(slots(others)) && e.pacer.IsStalled()
+	return (l.pool.connectTimeout <= longestDefaultTimeout || l.isAtMaximum(slots(others))) && e.pacer.IsStalled()
 }
 
 // reserveConnect reserves one of e's concurrent connects if the client is being throttled, and reports false if all are

@@ -85,21 +85,26 @@ func TestPacedWaiterCountsAsLoadAndBlocksNobody(t *testing.T) {
 	})
 }
 
-func TestOnlyAFrozenPrimaryCountsWaitersAgainstItsMaximum(t *testing.T) {
+func TestOnlyAFrozenPrimaryLosesItsWaitersToAStandby(t *testing.T) {
 	const frozen = time.Second
 	for name, c := range map[string]struct {
 		options       Options
 		acceptsNone   time.Duration
 		wantAtStandby int
 	}{
-		"frozen":              {Options{Maximum: 5}, frozen, 3},
-		"frozen, no maximum":  {Options{}, frozen, 0},
-		"busy":                {Options{Maximum: 5}, frozen / 2, 0},
-		"limit on handshakes": {Options{Maximum: 5, Handshakes: 1}, frozen, 0},
+		"frozen":                 {Options{Maximum: 5}, frozen, 5},
+		"frozen, a long timeout": {Options{Maximum: 5}, frozen, 3},
+		"frozen, no maximum":     {Options{}, frozen, 8},
+		"frozen, a backup":       {Options{Weights: []int{1, 0}}, frozen, 0},
+		"busy":                   {Options{Maximum: 5}, frozen / 2, 0},
+		"limit on handshakes":    {Options{Maximum: 5, Handshakes: 1}, frozen, 0},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			r, lp := newRig(t, 2, c.options), new(loop)
 			r.SetConnectTimeout(5 * time.Second)
+			if name == "frozen, a long timeout" {
+				r.SetConnectTimeout(time.Minute)
+			}
 			primary := r.Endpoints()[0]
 			if c.options.Handshakes == 0 {
 				fillWindow(primary)

@@ -1,7 +1,7 @@
 package upstream
 
 import (
-	"math"
+	"cmp"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -36,24 +36,6 @@ const (
 	// reconnects within that time, and a long-lived one stays where it lands.
 	stormTime = 2 * time.Second
 )
-
-// A cause is the kind of the latest failure in a [streak].
-type cause uint32
-
-const (
-	serverError cause = iota
-	earlyClose
-	crashLoop
-	opaqueReturn
-)
-
-// explanations tell operators why clients avoid an endpoint.
-var explanations = [...]string{
-	serverError:  "its latest clients got a status of 500 or above",
-	earlyClose:   "it has closed its latest WebSockets with an error just after accepting them",
-	crashLoop:    "it has been down again within a minute of its return",
-	opaqueReturn: "it has just returned, and no active health check shows that it is ready",
-}
 
 // A streak is a run of failures at one endpoint. Times are in monotonic nanoseconds. Concurrent updates may leave it
 // inexact until the next success.
@@ -103,11 +85,8 @@ func (s *streak) add(c cause, since int64) {
 
 // pause returns how long after the latest failure clients avoid the endpoint.
 func (s *streak) pause() time.Duration {
-	since := s.since.Load()
-	if since == 0 {
-		return 0
-	}
-	return min(pauseFactor*time.Duration(max(s.failedAt.Load()-since, 0)), maxPause)
+	failedAt := s.failedAt.Load()
+	return min(pauseFactor*time.Duration(max(failedAt-cmp.Or(s.since.Load(), failedAt), 0)), maxPause)
 }
 
 // pauseLeft returns the rest of the pause, or a negative time if that is over.
@@ -125,11 +104,8 @@ func (s *streak) yieldsToStandby() bool { return s.isUnproven() && s.pause() == 
 // each is tried as often as one that refuses connections is probed, or the first to recover would get every client.
 func (s *streak) isAvoided(p *Pool) bool {
 	failedAt := s.failedAt.Load()
-	if failedAt == 0 || s.pauseLeft() <= 0 {
-		return false
-	}
-	now := monotonic.Now()
-	return now >= p.stormUntil.Load() || now-failedAt < int64(fastInterval)
+	return failedAt != 0 && s.pauseLeft() > 0 &&
+		(monotonic.Now() >= p.stormUntil.Load() || monotonic.Now()-failedAt < int64(fastInterval))
 }
 
 // succeed records that e has served a client. isTentative is true for a WebSocket, which e may still close at once.
@@ -174,7 +150,7 @@ func (s *streak) detectStorm(e *Endpoint) {
 // waitForRelief returns how long it takes until an endpoint that could take the clients of e is no longer avoided. It
 // is not positive if there is one now.
 func (s *streak) waitForRelief(e *Endpoint, countsStandbys bool) time.Duration {
-	p, wait := e.Backend.pool.active.Load(), time.Duration(math.MaxInt64)
+	p, wait := e.Backend.pool.active.Load(), maxPause
 	for _, other := range p.Endpoints() {
 		isPeer := p.o.Policy != InOrder && (other.Backend.weight > 0 || e.Backend.weight == 0)
 		if other.endpointState == e.endpointState || !takesClients(other) || !isPeer && !countsStandbys {
@@ -198,10 +174,9 @@ func (e *Endpoint) noteReturn(p *Pool) {
 	previous := e.returnedAt.Swap(now)
 	for _, s := range []*streak{&e.requests, &e.connections} {
 		s.clear()
-		switch {
-		case downSince-previous < int64(stableTime):
+		if downSince-previous < int64(stableTime) {
 			s.add(crashLoop, previous)
-		case e.Backend.Opaque && !p.o.ActiveChecks: // a Redis that is loading its data listens, and rejects each command
+		} else if e.Backend.Opaque && !p.o.ActiveChecks { // a Redis that is loading its data listens, and rejects each command
 			s.add(opaqueReturn, downSince)
 		}
 		s.doubts.Store(2) // the first 101 proves nothing
@@ -220,17 +195,6 @@ func (e *Endpoint) forgive() {
 	e.connections.clear()
 	e.returnedAt.Store(0)
 	e.downSince.Store(monotonic.Now())
-}
-
-// Avoidance returns why new clients avoid e although it is in rotation, or "" if they do not.
-func (e *Endpoint) Avoidance() string {
-	p := e.Backend.pool
-	for _, s := range []*streak{&e.connections, &e.requests} {
-		if s.isAvoided(p) && s.waitForRelief(e, s.yieldsToStandby()) <= 0 && !p.RoutesByHashOnly() {
-			return explanations[s.cause.load()]
-		}
-	}
-	return ""
 }
 
 // awaitsOtherEndpoints reports whether a long-lived client that has waited through an outage of all endpoints should

@@ -41,3 +41,8 @@ func TestStickyResumableHandshakeMovesWhenItsBackendDies(t *testing.T) {
 func TestHeldUserOfAServiceWithHandoverWaitsForItsOwnBackend(t *testing.T) {
 	passes(t, "backends 211511649 client=forwarded-websocket replicas=round-robin session=handover hold=on cookie=kept-by-drains deploy=together")
 }
+
+func TestFrozenPrimaryCollectsNoBacklogOfTCPClients(t *testing.T) {
+	passes(t, "backends 425696526 client=tcp behavior=all-retry traffic=surge replicas=in-order workers=pooled latency=bimodal "+
+		"listen-queue=short option=tls illness=freezes event=drain deploy=rolling")
+}
