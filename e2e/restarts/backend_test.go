@@ -46,6 +46,8 @@ type backend struct {
 	closesEarly  atomic.Bool                                                   // it accepts each WebSocket, and then closes it with 1011
 	intercept    atomic.Pointer[func(http.ResponseWriter, *http.Request) bool] // see interceptWith
 
+	workers *workers // nil if it serves any number of clients at once
+
 	mu       sync.Mutex
 	http     *http.Server // nil while it is stopped
 	tcp      net.Listener
@@ -72,6 +74,9 @@ func (r *run) startBackends() {
 	}
 	for _, b := range r.backends {
 		r.t.Cleanup(b.stop)
+		if u.hasStandby {
+			b.workers = newWorkers(r)
+		}
 		if !u.startsLate {
 			b.start()
 		}
@@ -104,7 +109,7 @@ func (b *backend) listen(port int) (l net.Listener) {
 		l, _ = net.Listen("tcp4", hostPort(b.ip, port))
 		return l != nil
 	})
-	return l
+	return b.workers.limit(l)
 }
 
 func (r *run) publishBackends() {
@@ -170,6 +175,8 @@ func (b *backend) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		} else {
 			b.checksToFail.Add(1)
 		}
+	case workPath:
+		b.workers.work()
 	case iconPath:
 		w.WriteHeader(http.StatusNotFound)
 	case sessionPath:
@@ -250,6 +257,7 @@ func (b *backend) serveTCP(l net.Listener) {
 		go func() {
 			defer c.Close()
 			if _, err := c.Read(make([]byte, 1)); err == nil {
+				b.workers.work()
 				fmt.Fprintln(c, b.name)
 				io.Copy(io.Discard, c)
 			}

@@ -120,6 +120,9 @@ func (r *run) retries() []string {
 }
 
 func (u upstream) balancing() []string {
+	if u.hasStandby {
+		return []string{"kz:connect.policy", "in-order"}
+	}
 	properties := []string{"kz:connect.policy", "least-connections"}
 	if u.weights == nil {
 		return properties

@@ -60,6 +60,8 @@ type upstream struct {
 	// policy has the properties that replace least connections for pages and WebSockets, and haproxyPolicy the lines.
 	policy, haproxyPolicy []string
 
+	// hasStandby gives all clients to the first backend that works. Each has few workers and a short listen queue.
+	hasStandby bool
 	// isPerGateway gives each gateway a backend of its own for the WebSockets.
 	isPerGateway bool
 	// holdsClients gives the gateways a kz:connect.retry.duration as long as HAProxy's retries.

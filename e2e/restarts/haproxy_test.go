@@ -109,7 +109,7 @@ func (r *run) servers(port int) []string {
 	}
 	for i, b := range r.backends {
 		line := fmt.Sprintf("server %s %s check", b.name, hostPort(b.ip, port))
-		if u.isBackup(i) {
+		if u.isBackup(i) || u.hasStandby && i > 0 {
 			line += " backup"
 		} else if u.weights != nil {
 			line += fmt.Sprint(" weight ", u.weights[i])

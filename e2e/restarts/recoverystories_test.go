@@ -20,7 +20,7 @@ const startGap = 300 * time.Millisecond
 func recoveryStories() (stories []story) {
 	for _, d := range []deployment{{name: "proxy", gateways: 1}, {name: "http-proxy", gateways: 1, socketsVia: httpProxy}} {
 		stories = append(stories, earlyCloseStory(d, "least-connections", "leastconn"), earlyCloseStory(d, "round-robin", "roundrobin"))
-		stories = append(stories, missingIconStory(d))
+		stories = append(stories, missingIconStory(d), frozenPrimaryStory(d))
 		for name, gap := range map[string]time.Duration{"at-once": 0, "in-turn": startGap} {
 			stories = append(stories, allUnavailableStory(d, name, gap), heldClientsStory(d, name, gap), handoverStory(d, name, gap))
 		}
@@ -44,7 +44,11 @@ func earlyCloseStory(d deployment, policy, haproxyPolicy string) story {
 			r.pause(4 * time.Second)
 			b.closesEarly.Store(true)
 			b.start()
-			r.pause(5 * time.Second)
+			ready := time.Now().Add(5 * time.Second)
+			if r.pause(2 * time.Second); r.contender == workingTree {
+				r.member(0).WantSaid("services --backends", "avoided", "closed its latest WebSockets")
+			}
+			r.pause(time.Until(ready))
 			b.closesEarly.Store(false)
 		},
 		// Release 1.9.0 fails each client that the policy gives the backend: all 50, or 17 in a round robin.
