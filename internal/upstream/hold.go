@@ -83,6 +83,9 @@ func (p *Pool) holdsForOwnEndpoint(l *Lease, picked *Endpoint) bool {
 	if own == nil || !own.isDown() || own.Drained() || r.hasSkipped(own) {
 		return false
 	}
+	if hadFailedEarlier := picked.downSince.Load()-own.downSince.Load() > int64(defaultProbeInterval); hadFailedEarlier {
+		return false // Its users were moving before this outage began, and it is unlikely to end with it.
+	}
 	r.err, r.isOnHold, r.throttledAt = l.noEndpoint(), true, own
 	return true
 }

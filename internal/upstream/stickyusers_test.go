@@ -78,6 +78,25 @@ func TestHeldUsersWaitForTheirOwnBackends(t *testing.T) {
 	}
 }
 
+func TestHeldUserDoesNotWaitForABackendThatHadFailedEarlier(t *testing.T) {
+	for name, o := range pinningOptions {
+		synctest.Test(t, func(t *testing.T) {
+			o.RetryDuration = holdTime
+			r := newRig(t, 2, o)
+			r.Start()
+			r.stop(1)
+			r.reach(t.Context(), 1, nil)
+			pass(8 * time.Second)
+			r.stop(0)
+			time.AfterFunc(time.Second, func() { r.off[0].Store(false) })
+			began := time.Now()
+			if at := r.reach(t.Context(), 1, nil); at != 0 || time.Since(began) > 2*time.Second {
+				t.Errorf("%s: the user is at %d after %v, want backend 0 as soon as it is back", name, at, time.Since(began))
+			}
+		})
+	}
+}
+
 func TestProbeDecidesAfterADroppedConnection(t *testing.T) {
 	for name, o := range pinningOptions {
 		for story, c := range map[string]struct {
