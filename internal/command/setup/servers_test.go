@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -85,7 +86,8 @@ func TestFirstExamplesOfTheGuidesSuitAnOrdinaryApp(t *testing.T) {
 		}
 		_, rest, _ := strings.Cut(string(text), "<service>\n")
 		service, _, _ := strings.Cut(rest, "</service>")
-		cfg, faults := conf.Parse(page, []byte("<gateway-config><service>"+service+"</service></gateway-config>"), conf.Options{Kind: conf.KzfastFile})
+		pool := regexp.MustCompile(`(?s)<kz:pool>.*?</kz:pool>`).FindString(string(text))
+		cfg, faults := conf.Parse(page, []byte("<gateway-config>"+pool+"<service>"+service+"</service></gateway-config>"), conf.Options{Kind: conf.KzfastFile})
 		if cfg == nil {
 			t.Fatal(faults)
 		}
