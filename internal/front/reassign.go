@@ -47,7 +47,7 @@ func (x *exchange) followReloads() (open bool) {
 func (rc *requestContext) Reassign(r *session.Route, holder session.ClaimHolder) {
 	if !rc.IsUpgraded() {
 		if holder != nil {
-			holder.MigrateRequest(rc.handler)
+			holder.MigrateClaim(rc.handler)
 		}
 		return
 	}

@@ -301,8 +301,7 @@ type ClaimHolder interface {
 	// RestoreClaim counts a connection inherited in a binary upgrade towards the load of its backend. peer is the
 	// connection's remote address.
 	RestoreClaim(p Placement, peer netip.AddrPort) Claim
-	// MigrateClaim moves a connection's share of backend load to this service after a reload.
-	MigrateClaim(Claim)
-	// MigrateRequest does the same for the handler of a request in flight, which finishes under its old service.
-	MigrateRequest(handler any)
+	// MigrateClaim moves a connection's share of backend load to this service after a reload. claim is a [Claim], or the
+	// handler of a request in flight, which finishes under its old service.
+	MigrateClaim(claim any)
 }

@@ -56,18 +56,16 @@ func (h *Handler) RestoreClaim(p session.Placement, peer netip.AddrPort) session
 	return t
 }
 
-// MigrateClaim implements [session.ClaimHolder].
-func (h *Handler) MigrateClaim(claim session.Claim) {
-	if t, ok := claim.(*upgradeClaim); ok {
-		t.lease.Migrate(h.upstreams)
-	}
-}
-
-// MigrateRequest implements [session.ClaimHolder]. A request keeps its rules, and its lease too unless the service has
+// MigrateClaim implements [session.ClaimHolder]. A request keeps its rules, and its lease too unless the service has
 // another pool now, whose limits and drains must see it.
-func (h *Handler) MigrateRequest(handler any) {
-	if c, ok := handler.(requestHandler); ok && c.connected && !h.upstreams.SharesState(&c.lease) {
+func (h *Handler) MigrateClaim(claim any) {
+	switch c := claim.(type) {
+	case *upgradeClaim:
 		c.lease.Migrate(h.upstreams)
+	case requestHandler:
+		if c.connected && !h.upstreams.SharesState(&c.lease) {
+			c.lease.Migrate(h.upstreams)
+		}
 	}
 }
 

@@ -126,7 +126,8 @@ func (s *byteStream) FINDeclined(by session.Channel) {
 		websocket.DeclineFIN(p.client)
 	case !s.fin.isSent:
 	case by == p.client: // The outer gateway is about to drop whatever its client has yet to send.
-		streamOf(p.backend).Cut(!s.fin.isReceived && !s.endsWithReply())
+		endsWithReply := !session.WasSentNothing(p.backend) && !s.traffic.turn.fromClient
+		streamOf(p.backend).Cut(!s.fin.isReceived && !endsWithReply)
 		frame := p.s.endingFor(io.EOF, true, false)
 		p.closeClient(frame.code, frame.reason)
 	default:
@@ -138,11 +139,6 @@ func (s *byteStream) FINDeclined(by session.Channel) {
 // hasClientFinished reports whether the client has closed, or has sent a FIN across the WebSocket.
 func (s *byteStream) hasClientFinished() bool {
 	return s.p.hasClientClosed() || s.fin.isReceived && !isBytes(s.p.client)
-}
-
-// endsWithReply reports whether the backend has been sent a request, and has had the last word.
-func (s *byteStream) endsWithReply() bool {
-	return !session.WasSentNothing(s.p.backend) && !s.traffic.turn.fromClient
 }
 
 // mayHaveLostUpload reports whether an inner gateway that has closed without a FIN may have dropped bytes of the TCP
