@@ -8,14 +8,14 @@ import (
 	"github.com/kzfast/kzfast/internal/admin/api"
 )
 
-// Whichever way a drain names a server, it reaches the pool that a reload moves the server into, and stays when
-// another reload moves it out.
+// Whichever way a drain names a server, it reaches the pool that a reload moves the server into, and stays in
+// all its services when another reload moves it out.
 func TestDrainFollowsAServerIntoAPoolAndOut(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {
 		targets []string // with %s for the address
 		service string
-		want    string // the services with the drain when there is no pool
+		want    string // the services with the drain before there is a pool
 	}{
 		"an address":          {[]string{"%s"}, "", "api chat"},
 		"a path":              {[]string{"ws://%s/ws"}, "", "chat"},
@@ -59,8 +59,10 @@ func TestDrainFollowsAServerIntoAPoolAndOut(t *testing.T) {
 			wantDrained("in the pool", "api chat")
 			reply, _ := chat(t, at, "ws")
 			wantReply(t, reply, "two  hi")
+			r.reload(strings.NewReplacer("app/api/", "app/v2/", "app/ws", "app/ws2").Replace(pooled))
+			wantDrained("with other paths", "api chat")
 			r.reload(separate)
-			wantDrained("out of the pool", c.want)
+			wantDrained("out of the pool", "api chat")
 			r.reload(pooled)
 			if _, err := r.steering().UndrainBackEnd(fmt.Sprintf(c.targets[0], one), c.service); err != nil {
 				t.Fatal(err)

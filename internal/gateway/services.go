@@ -94,6 +94,9 @@ func (l *services) drainable() []backenddrain.Backend {
 		}
 		for _, b := range l.backendOwner(s.conf).backends.List {
 			d := backenddrain.Backend{Backend: b.Backend, Service: s.conf.Name, Transport: b.Transport()}
+			if s.conf.Pool != nil {
+				d.Pool = s.conf.Pool.Service.Name
+			}
 			if s.conf.UsesPool() {
 				d.ListedAs, d.AddressURI = b.UsedBy(s.conf)
 				d.CloseIdle = func() {} // The pool closes those of all its services.

@@ -19,12 +19,19 @@ type drainWait struct {
 	configured   bool   // uri names a configured backend, rather than an address, which is listed only while it has clients
 	requests     uint64 // requests from sticky sessions at the last update
 	lastUsed     time.Time
+
+	// pool is the named pool that the drain has reached, and poolURI the backend in it. They stand in for uri and
+	// service once a reload has removed that path or service.
+	pool, poolURI string
 }
 
 // update returns a progress message for the drain, given the current list of services, and reports whether the wait is
 // over.
 func (w *drainWait) update(l api.List[api.Service], now time.Time) (text string, done bool, err error) {
 	reached, others := api.FindUses(l.Items, w.uri, w.service)
+	if len(reached) == 0 && w.pool != "" {
+		reached, others = api.FindUses(l.Items, w.poolURI, w.pool)
+	}
 	var (
 		drained  []api.Use
 		requests uint64
@@ -32,6 +39,9 @@ func (w *drainWait) update(l api.List[api.Service], now time.Time) (text string,
 	)
 	for _, u := range reached {
 		w.configured = w.configured || u.Row.URI == u.Backend.URI
+		if u.Service.IsPool() {
+			w.pool, w.poolURI = u.Service.Name, u.Row.URI
+		}
 		if u.Row.State == "drained" {
 			drained = append(drained, u)
 		}

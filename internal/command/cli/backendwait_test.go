@@ -60,3 +60,16 @@ func TestWaitForADrainCountsEveryService(t *testing.T) {
 		}
 	}
 }
+
+func TestWaitForADrainFollowsThePoolWhenItsServiceIsRemoved(t *testing.T) {
+	services := []api.Service{
+		{Name: "pool://app", Type: "pool", Pool: "app", BackEnds: []api.Target{{URI: "http://127.0.0.1:3000/", State: "drained", Sessions: 5}}},
+		{Name: "api", Pool: "app", Connects: []string{"http://127.0.0.1:3000/api/"}},
+	}
+	w := drainWait{uri: "http://127.0.0.1:3000/api/"}
+	for _, list := range [][]api.Service{services, services[:1]} {
+		if text, done, err := w.update(api.List[api.Service]{Items: list}, time.Now()); text != "5 connections left" || done {
+			t.Errorf("with %d services: got %q, %v, %v", len(list), text, done, err)
+		}
+	}
+}

@@ -6,6 +6,7 @@
 //	orders.go    the bounded sets of orders, and how two of them merge
 //	commands.go  what operators do
 //	apply.go     from orders to the state of the pools
+//	pools.go     keeping the drain of a named pool as its services come and go
 //	evict.go     closing clients by a deadline
 //	lapse.go     ending the drain of a server that is gone
 //	share.go     the exchange with other members
@@ -31,6 +32,7 @@ import (
 type Backend struct {
 	*upstream.Backend
 	Service    string
+	Pool       string                      // Pool is the name, as a service, of the named pool that Service uses or is, or "".
 	ListedAs   string                      // ListedAs is the backend's URI, without secrets.
 	Transport  string                      // Transport is the address that is dialed, if ListedAs has another.
 	AddressURI func(netip.AddrPort) string // AddressURI returns the URI of one address, or "" if the backend cannot have it.
@@ -71,8 +73,16 @@ func New(o Options) *Drains {
 func (d *Drains) Configure(backends []Backend, newName func(service string) string) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
+	previous := d.backends
 	d.backends, d.newName = backends, newName
+	local, shared := d.copiesForLeavers(d.local, previous), d.copiesForLeavers(d.shared, previous)
 	d.followRenames()
+	for _, o := range local {
+		d.local.merge(o)
+	}
+	for _, o := range shared {
+		d.shared.merge(o)
+	}
 	d.reconcile()
 }
 
@@ -129,6 +139,7 @@ func (d *Drains) reconcile() {
 	if len(d.local)+len(d.shared)+len(d.active) == 0 {
 		return
 	}
+	d.copyToPools()
 	d.lapse()
 	d.prune()
 	d.apply()
