@@ -189,3 +189,55 @@ func (l *loader) probeHeaders(n *node, s *Service) (list []Header) {
 	}
 	return list
 }
+
+// SetsHost reports whether kz:connect.probe.header sets the check's Host header.
+func (c *HealthCheck) SetsHost() bool {
+	return slices.ContainsFunc(c.Headers, func(h Header) bool { return strings.EqualFold(h.Name, "Host") })
+}
+
+// ProbeHost returns the default Host header of a health check: the one that the backend u gets from clients of c.
+func ProbeHost(c *Service, u URI) string {
+	if host, _ := PublicOrigin(c); host != "" && c.SendsPublicHost(u) {
+		return host
+	}
+	return u.Authority()
+}
+
+// PublicOrigin returns the Host header that clients of c send, "" if the service accepts any, and whether they use TLS.
+// Of several accepts, a secure one is preferred.
+func PublicOrigin(c *Service) (host string, secure bool) {
+	hostIsSecure := false
+	for _, a := range c.Accepts {
+		u := a.URI
+		secure = secure || u.Secure()
+		switch {
+		case u.Raw() || u.Anywhere() || u.IsWildcard() || u.Iface != "":
+		case u.Secure() && !hostIsSecure:
+			host, hostIsSecure = strings.TrimSuffix(u.Authority(), ":443"), true
+		case host == "":
+			host = strings.TrimSuffix(u.Authority(), ":80")
+		}
+	}
+	return host, secure
+}
+
+// checkProbeHost warns if the Host header of a pool's health check depends on the order of its services. A new service
+// at the top of the file could then take down the backends of all the others.
+func (d *poolDecl) checkProbeHost(l *loader) {
+	prober := d.Prober()
+	if o := prober.Upstream(); o.Probe == "" || o.Check.SetsHost() {
+		return
+	}
+	for _, s := range d.Users {
+		if !httpProxies.includes(s) {
+			continue
+		}
+		for i, u := range s.Connects {
+			if sent, other := ProbeHost(prober, prober.Connects[i]), ProbeHost(s, u); sent != other {
+				l.warnf(d.properties.pos("kz:connect.probe"), "KZ-27", "%s: its health check sends Host: %s because service %q is its first http.proxy, but %q uses %s; "+
+					"add <%s>Host: NAME</%[6]s> with a name that the backends accept", l.service(d.n), sent, prober.Name, s.Name, other, probeHeader)
+				return
+			}
+		}
+	}
+}

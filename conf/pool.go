@@ -180,6 +180,7 @@ func (l *loader) checkPools() {
 			continue
 		}
 		l.checkProtections(d.n, d.Users...)
+		d.checkProbeHost(l)
 		for _, c := range slices.Concat(d.properties.inOrder(), settingsOf(connectBlock, d.n.one("connect-options")).inOrder()) {
 			if missed, ok := c.entry.missedBy(d.Prober()); ok && !slices.ContainsFunc(d.Users, c.entry.affects) && !l.reported(c.pos) {
 				l.warnOutOfScope(d.n, c, cmp.Or(missed.warning, c.entry.outOfScope()))

@@ -163,3 +163,22 @@ func TestSchemaKnowsPools(t *testing.T) {
 	}
 	wantSchemaVerdicts(t, documents)
 }
+
+func TestPoolWarnsOfACheckWhoseHostDependsOnTheOrderOfServices(t *testing.T) {
+	probe := element("kz:connect.probe", "/health")
+	file := func(properties, kind, accept string) string {
+		public := element("connect-options", element("kz:connect.host", "public"))
+		return poolUser("admin", kind, accept, "pool://p/", public) + poolUser("shop", "http.proxy", "http://shop.test/", "pool://p/", public) +
+			"\n" + poolOf("p", element("properties", properties), "http://a:1")
+	}
+	_, found := parseOwn(file(probe, "http.proxy", "http://admin.test/"))
+	for _, want := range []string{"a.xml:2", "Host: admin.test", `"shop"`, "shop.test", "<kz:connect.probe.header>Host: "} {
+		if len(found) != 1 || found.Failed() || !strings.Contains(fmt.Sprint(found), want) {
+			t.Errorf("got %q, want a warning with %q", fmt.Sprint(found), want)
+		}
+	}
+	mustParseOwn(t, file(probe+element(probeHeader, "host: shop.test"), "http.proxy", "http://admin.test/"))
+	mustParseOwn(t, file(probe, "http.proxy", "http://shop.test/admin/"))
+	mustParseOwn(t, file(element("kz:connect.probe.interval", "1 s"), "http.proxy", "http://admin.test/"))
+	mustParseOwn(t, file(probe, "proxy", "ws://admin.test/"))
+}

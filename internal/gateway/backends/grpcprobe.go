@@ -44,7 +44,7 @@ func checkGRPC(ctx context.Context, conn net.Conn, c *conf.Service, u conf.URI, 
 		return err
 	}
 	request.Header = http.Header{"Content-Type": {"application/grpc"}, "Te": {"trailers"}}
-	for _, h := range withProbeHeaders(c, []conf.Header{{Name: "Host", Value: probeHost(c, u)}, {Name: "User-Agent", Value: http1.Agent}}) {
+	for _, h := range withProbeHeaders(c, []conf.Header{{Name: "Host", Value: conf.ProbeHost(c, u)}, {Name: "User-Agent", Value: http1.Agent}}) {
 		request.Header.Add(h.Name, h.Value)
 	}
 	request.Host = request.Header.Get("Host") // net/http sends this field in place of the header

@@ -92,7 +92,7 @@ func (p prober) check(ctx context.Context, addr netip.AddrPort) error {
 	case u.IsGRPC():
 		return p.run(ctx, addr, func(conn net.Conn) error { return checkGRPC(ctx, conn, c, u, p.path.TLS != nil) })
 	case o.Probe != "":
-		return p.run(ctx, addr, func(conn net.Conn) error { return expectSuccess(conn, probeRequest(c, u, o.Probe), o) })
+		return p.run(ctx, addr, func(conn net.Conn) error { return expectSuccess(conn, c, u) })
 	case c.Carrier(u).URI.Scheme == "udp":
 		return p.run(ctx, addr, func(net.Conn) error { return nil })
 	case o.HasActiveCheck():
@@ -157,9 +157,9 @@ func targetOf(u conf.URI) string {
 // probeRequest returns a GET with the host and the scheme that the backend u sees in the requests of clients.
 // Frameworks refuse a host that they do not know, and redirect what seems to have come without TLS.
 func probeRequest(c *conf.Service, u conf.URI, target string) string {
-	headers := []conf.Header{{Name: "Host", Value: probeHost(c, u)}, {Name: "User-Agent", Value: http1.Agent}, {Name: "Accept", Value: "*/*"}}
+	headers := []conf.Header{{Name: "Host", Value: conf.ProbeHost(c, u)}, {Name: "User-Agent", Value: http1.Agent}, {Name: "Accept", Value: "*/*"}}
 	if c.ConnectOptions.ClientRequest || c.HTTPProxy != nil && c.HTTPProxy.InjectsForwarded() {
-		publicHost, secure := publicOrigin(c)
+		publicHost, secure := conf.PublicOrigin(c)
 		headers = append(headers, conf.Header{Name: "X-Forwarded-Proto", Value: session.Proto(secure)})
 		if publicHost != "" {
 			headers = append(headers, conf.Header{Name: "X-Forwarded-Host", Value: publicHost})
@@ -173,14 +173,6 @@ func probeRequest(c *conf.Service, u conf.URI, target string) string {
 	return request.String() + "Connection: close\r\n\r\n"
 }
 
-// probeHost returns the Host header that the backend u gets from clients.
-func probeHost(c *conf.Service, u conf.URI) string {
-	if host, _ := publicOrigin(c); host != "" && c.SendsPublicHost(u) {
-		return host
-	}
-	return u.Authority()
-}
-
 // withProbeHeaders returns the headers of a health check: those of kz:connect.probe.header, and the defaults that they
 // do not replace.
 func withProbeHeaders(c *conf.Service, defaults []conf.Header) []conf.Header {
@@ -188,24 +180,6 @@ func withProbeHeaders(c *conf.Service, defaults []conf.Header) []conf.Header {
 	return append(slices.DeleteFunc(defaults, func(d conf.Header) bool {
 		return slices.ContainsFunc(own, func(h conf.Header) bool { return strings.EqualFold(h.Name, d.Name) })
 	}), own...)
-}
-
-// publicOrigin returns the Host header that clients of c send, "" if the service accepts any, and whether they use TLS.
-// Of several accepts, a secure one is preferred.
-func publicOrigin(c *conf.Service) (host string, secure bool) {
-	hostIsSecure := false
-	for _, a := range c.Accepts {
-		u := a.URI
-		secure = secure || u.Secure()
-		switch {
-		case u.Raw() || u.Anywhere() || u.IsWildcard() || u.Iface != "":
-		case u.Secure() && !hostIsSecure:
-			host, hostIsSecure = strings.TrimSuffix(u.Authority(), ":443"), true
-		case host == "":
-			host = strings.TrimSuffix(u.Authority(), ":80")
-		}
-	}
-	return host, secure
 }
 
 // expectOpen fails if the server closes the connection at once.
@@ -227,13 +201,20 @@ func expectResponse(conn net.Conn, request string) error {
 	return err
 }
 
-// expectSuccess sends a request for the health check of o, and fails unless that accepts the final response.
-func expectSuccess(conn net.Conn, request string, o *conf.Upstream) error {
-	status, err := fetchStatus(conn, request)
-	if err == nil && !o.Check.Accepts(status) {
-		return upstream.BadResponse(fmt.Sprintf("it responded to %s with %d %s", o.Probe, status, http.StatusText(status)))
+// expectSuccess sends the health check of c to the backend u, and fails unless the check accepts the final response.
+// Servers answer an unknown host with a 4xx status, so that error names the host, unless kz:connect.probe.header sets
+// it: values of that option are never logged.
+func expectSuccess(conn net.Conn, c *conf.Service, u conf.URI) error {
+	o := c.Upstream()
+	status, err := fetchStatus(conn, probeRequest(c, u, o.Probe))
+	if err != nil || o.Check.Accepts(status) {
+		return err
 	}
-	return err
+	request := o.Probe
+	if status/100 == 4 && !o.Check.SetsHost() {
+		request += " for host " + conf.ProbeHost(c, u)
+	}
+	return upstream.BadResponse(fmt.Sprintf("it responded to %s with %d %s", request, status, http.StatusText(status)))
 }
 
 // Status returns the status of a GET for u, a backend of c that expects no PROXY header.

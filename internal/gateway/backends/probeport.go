@@ -45,12 +45,19 @@ func (p prober) checkOwnPort(ctx context.Context, addr netip.AddrPort) error {
 	}
 	own, ownAddr := p.atOwnPort(addr)
 	err := own.check(ctx, ownAddr)
-	_, hasResponded := errors.AsType[upstream.BadResponse](err)
-	if hasResponded || errors.Is(err, upstream.ErrNoResponse) || outage.Exhausted(err) || err == nil && upstream.IsRoutineProbe(ctx) {
+	if _, hasResponded := errors.AsType[upstream.BadResponse](err); hasResponded {
+		return own.failure(err)
+	}
+	if errors.Is(err, upstream.ErrNoResponse) || outage.Exhausted(err) || err == nil && upstream.IsRoutineProbe(ctx) {
 		return err
 	}
 	if connectErr := connect(); connectErr != nil || err == nil {
 		return connectErr
 	}
-	return upstream.BadResponse(fmt.Sprintf("its health check at port %d fails: %s", own.uri.Port, outage.Reason(err)))
+	return own.failure(err)
+}
+
+// failure returns err with the port of the check, since the reason is shown beside the backend's own port.
+func (p prober) failure(err error) error {
+	return upstream.BadResponse(fmt.Sprintf("its health check at port %d fails: %s", p.uri.Port, outage.Reason(err)))
 }

@@ -139,3 +139,21 @@ func TestProbeTellsItsOwnPortFromTheBackends(t *testing.T) {
 		}
 	}
 }
+
+func TestFailedCheckNamesItsPortAndHost(t *testing.T) {
+	t.Parallel()
+	checks := freeport.NewUnstartedServer(t, http.NotFoundHandler())
+	checks.Start()
+	t.Cleanup(checks.Close)
+	backend, at := silentPort(t), addrOf(checks)
+	for header, host := range map[string]string{
+		"": " for host " + at.String(),
+		"<kz:connect.probe.header>Host: hidden.test</kz:connect.probe.header>": "",
+	} {
+		s := checkedAt(t, "http://"+backend.String(), "<kz:connect.probe>/health</kz:connect.probe>"+portOption(at)+header, "")
+		want := upstream.BadResponse(fmt.Sprintf("its health check at port %d fails: it responded to /health%s with 404 Not Found", at.Port(), host))
+		if err := newDialer(t).Probe(s, s.Connects[0], new(dialer.Path))(t.Context(), backend); !errors.Is(err, want) {
+			t.Errorf("got %v, want %v", err, want)
+		}
+	}
+}
