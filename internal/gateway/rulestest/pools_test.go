@@ -102,9 +102,7 @@ func sharesHealth(c *poolCell) {
 func survivesDroppedHandshake(c *poolCell) {
 	c.start(element("kz:connect.policy", "hash"), element("kz:connect.hash", "header:Room"))
 	home := c.request("/", "Room: 1").replica()
-	if dropped := c.socket("/drop/"+home, "Room: 1"); strings.Contains(c.mode.name, "handover") {
-		c.wantAt(dropped, c.other(home)) // a backend that restarts does the same
-	} else if status := dropped.response().StatusCode; status != http.StatusBadGateway {
+	if status := c.socket("/drop/"+home, "Room: 1").response().StatusCode; status != http.StatusBadGateway {
 		c.t.Errorf("status %d, want 502", status)
 	}
 	c.wantAllAt(home, "Room: 1")
