@@ -233,22 +233,20 @@ const (
 	serverError cause = iota
 	earlyClose
 	crashLoop
-	opaqueReturn
 )
 
 // explanations tell operators why clients avoid an endpoint.
 var explanations = [...]string{
-	serverError:  "its latest clients got a status of 500 or above",
-	earlyClose:   "it has closed its latest WebSockets with an error just after accepting them",
-	crashLoop:    "it has been down again within a minute of its return",
-	opaqueReturn: "it has just returned, and no active health check shows that it is ready",
+	serverError: "its latest clients got a status of 500 or above",
+	earlyClose:  "it has closed its latest WebSockets with an error just after accepting them",
+	crashLoop:   "it keeps going down within a minute of its return",
 }
 
 // Avoidance returns why new clients avoid e although it is in rotation, or "" if they do not.
 func (e *Endpoint) Avoidance() string {
 	p := e.Backend.pool
 	for _, s := range []*streak{&e.connections, &e.requests} {
-		if s.isAvoided(p) && s.waitForRelief(e, s.yieldsToStandby()) <= 0 && !p.RoutesByHashOnly() {
+		if s.isAvoided(p) && s.hasRelief(e, s.yieldsToStandby()) && !p.RoutesByHashOnly() {
 			return explanations[s.cause.load()]
 		}
 	}

@@ -96,7 +96,7 @@ func (h *healthChecker) markUp(e *Endpoint) {
 	e.probe.upSince = time.Now()
 	h.mu.Unlock()
 	if e.state.load().isConfirmed() {
-		e.noteReturn(p)
+		e.noteReturn()
 	}
 	e.apply(recovered)
 	e.suspectedUntil.Store(0)

@@ -17,7 +17,7 @@ import (
 func (r *rig) droppedLease(t *testing.T) *Lease {
 	t.Helper()
 	r.SetConnectTimeout(5 * time.Second)
-	r.Endpoints()[1].requests.add(serverError, 0)
+	r.Endpoints()[1].requests.add(serverError, 1, 0)
 	l := r.NewLease(Request{})
 	if err := l.Acquire(); err != nil {
 		t.Fatal(err)

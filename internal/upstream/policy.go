@@ -26,9 +26,8 @@ const (
 	pinnedBackup             // the endpoint has the weight 0, and had it already when the client was pinned to it
 	avoided                  // the endpoint has a positive weight, and its clients fail; see recovery.go
 	backup                   // the endpoint has the weight 0
-	unproven                 // as avoided, but the endpoint has served no client since its return
-	backupAvoided
-	untested // the endpoint awaits its first active health check
+	yielding                 // as avoided, but the endpoint has served no client since its return, or is a backup
+	untested                 // the endpoint awaits its first active health check
 	backupUntested
 	pinnedDown // the endpoint has the client's sticky session, but is down
 	down
@@ -172,8 +171,8 @@ func (c *picker) result() (best candidate, shouldWait bool) {
 			c.lease.retry.throttledAt = best.endpoint
 		}
 		return candidate{}, true
-	case best.tier == avoided, best.tier == unproven: // no client waits because of these ranks
-	case c.primaryFull && best.tier > primary, c.someFull && best.tier > backupAvoided:
+	case best.tier == avoided, best.tier == yielding && best.endpoint.Backend.weight > 0: // no client waits because of these ranks
+	case c.primaryFull && best.tier > primary, c.someFull && best.tier > yielding:
 		return candidate{}, true
 	}
 	return best, false
@@ -211,10 +210,8 @@ func (c *picker) rank(e *Endpoint, isDown bool) candidate {
 	case e.untested.Load():
 		r.tier = untested
 	case policy == Hash || !e.streakOf(l).isAvoided(e.Backend.pool):
-	case r.tier == backup:
-		r.tier = backupAvoided
-	case e.streakOf(l).yieldsToStandby():
-		r.tier = unproven
+	case r.tier == backup, e.streakOf(l).yieldsToStandby():
+		r.tier = yielding
 	case policy != InOrder:
 		r.tier = avoided
 	}

@@ -1,7 +1,6 @@
 package upstream
 
 import (
-	"cmp"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -12,25 +11,27 @@ import (
 
 // A server often listens before it is ready, and only its clients can tell. One rule decides what it gets meanwhile:
 //
-//   - An endpoint has its full share until clients fail there in a row. New clients then avoid it for pauseFactor times
-//     as long as it has been failing, and one success ends that.
-//   - Its return counts as such a failure if it has only just returned before, or if the gateway cannot read its replies.
-//   - It yields to a standby or a backup only for the longest pause, and only if it has served nobody since its return.
+//   - An endpoint that has returned has its full share, but if its first clients fail, new ones avoid it for a multiple of
+//     the time that this has lasted, until it serves one. A crash loop counts as a long run of failures.
+//   - It takes a long run for a standby or a backup to get those clients, or for LeastConnections to avoid it later on.
+//   - A client that fails at a working endpoint too ends the pause, since that client may be the cause.
 //
-// The rule only ranks endpoints. It marks none down, moves no sticky client, and rejects nobody.
+// The rule only ranks endpoints. It marks none down, moves no sticky client, and rejects nobody. Options.Unpaced turns it
+// off.
 
 const (
-	// pauseFactor makes the pauses grow so fast that five seconds of errors cost three or four clients. It is small
-	// enough that two stray errors cost a healthy endpoint only eight turns.
+	// pauseFactor limits a pause to a multiple of how long the endpoint has been failing, so that a burst of errors
+	// costs little. Five seconds of errors after a return cost three or four clients.
 	pauseFactor = 8
 	// maxPause is how late a client may find that an endpoint works again. An endpoint that never does fails one
 	// client in that time.
 	maxPause = 5 * time.Second
-	// maxDoubts is the most WebSockets that an endpoint must accept before its early closes are forgotten. A server may
-	// accept several before it closes the first.
-	maxDoubts = 8
-	// stableTime is how long an endpoint counts as having just returned. A server that fails again within it is in a
-	// crash loop.
+	// longRun is the number of failures in a row that one client seldom causes while nobody else is served.
+	longRun = 8
+	// proofTime is how long a WebSocket must last to count as served. A server that is not ready closes it sooner.
+	proofTime = time.Second
+	// stableTime is how long an endpoint counts as having just returned. A server that twice fails again within it is
+	// in a crash loop. Once may be a rollback.
 	stableTime = time.Minute
 	// stormTime is how long the endpoints get to follow the first that returns from an outage of all. Every client
 	// reconnects within that time, and a long-lived one stays where it lands.
@@ -43,7 +44,8 @@ type streak struct {
 	since         atomic.Int64 // when the first client failed; 0 if there is no streak
 	failedAt      atomic.Int64 // when the latest client failed; 0 after a success
 	unprovenUntil atomic.Int64 // set by a return, and cleared with the streak
-	doubts        atomic.Int32 // how many accepted WebSockets it takes to end the streak, if more than one
+	failures      atomic.Int32 // up to longRun
+	accepted      atomic.Int32 // the WebSockets since the return that have not failed
 	cause         atomicEnum[cause]
 }
 
@@ -51,6 +53,7 @@ type streak struct {
 // client has its own.
 type standing struct {
 	requests, connections streak
+	relapses              atomic.Int32 // the outages in a row that began within stableTime of a return
 	returnedAt            atomic.Int64 // when the endpoint last returned from an outage; 0 if that is forgotten
 }
 
@@ -69,132 +72,144 @@ func (l *Lease) isLongLived() bool {
 	return !l.retry.isRequest && !l.retry.isSubrequest && (l.framed || l.retry.isHandshake)
 }
 
-func (s *streak) clear() {
+func (s *streak) restart() {
 	s.failedAt.Store(0)
 	s.since.Store(0)
-	s.doubts.Store(0)
+	s.failures.Store(0)
+}
+
+func (s *streak) clear() {
+	s.restart()
+	s.accepted.Store(0)
 	s.unprovenUntil.Store(0)
 }
 
-// add records a failure. A new streak begins at since.
-func (s *streak) add(c cause, since int64) {
+// add records n failures. A new streak begins at since.
+func (s *streak) add(c cause, n int32, since int64) {
 	s.since.CompareAndSwap(0, since)
 	s.failedAt.Store(monotonic.Now())
+	s.failures.Store(min(s.failures.Load()+n, longRun))
 	s.cause.store(c)
 }
 
 // pause returns how long after the latest failure clients avoid the endpoint.
 func (s *streak) pause() time.Duration {
-	failedAt := s.failedAt.Load()
-	return min(pauseFactor*time.Duration(max(failedAt-cmp.Or(s.since.Load(), failedAt), 0)), maxPause)
+	since := s.since.Load()
+	if since == 0 || s.failures.Load() < longRun && !s.isUnproven() {
+		return 0
+	}
+	return min(pauseFactor*time.Duration(max(s.failedAt.Load()-since, 0)), maxPause)
 }
 
-// pauseLeft returns the rest of the pause, or a negative time if that is over.
-func (s *streak) pauseLeft() time.Duration {
-	return s.pause() - time.Duration(monotonic.Now()-s.failedAt.Load())
-}
+func (s *streak) isPaused() bool { return monotonic.Now()-s.failedAt.Load() < int64(s.pause()) }
 
 func (s *streak) isUnproven() bool { return monotonic.Now() < s.unprovenUntil.Load() }
 
-// yieldsToStandby reports whether the endpoint has failed all clients since its recent return, and for longer than one
-// client's burst of errors takes.
-func (s *streak) yieldsToStandby() bool { return s.isUnproven() && s.pause() == maxPause }
+// yieldsToStandby reports whether the endpoint has failed so many clients since its return that a standby is better.
+func (s *streak) yieldsToStandby() bool {
+	return s.isUnproven() && s.failures.Load() == longRun && s.pause() == maxPause
+}
 
 // isAvoided reports whether new clients of p avoid the streak's endpoint. While all endpoints fail, and just after,
 // each is tried as often as one that refuses connections is probed, or the first to recover would get every client.
 func (s *streak) isAvoided(p *Pool) bool {
 	failedAt := s.failedAt.Load()
-	return failedAt != 0 && s.pauseLeft() > 0 &&
+	return failedAt != 0 && !p.o.Unpaced && s.isPaused() && (p.o.Policy != RoundRobin || s.isUnproven()) &&
 		(monotonic.Now() >= p.stormUntil.Load() || monotonic.Now()-failedAt < int64(fastInterval))
 }
 
-// succeed records that e has served a client. isTentative is true for a WebSocket, which e may still close at once.
-func (s *streak) succeed(e *Endpoint, isTentative bool) {
-	if s.since.Load() == 0 && s.doubts.Load() == 0 {
+// succeed records that e has served a client. A WebSocket proves e only if it lasts for proofTime.
+func (s *streak) succeed(e *Endpoint, isWebSocket bool) {
+	if s.since.Load() == 0 && s.unprovenUntil.Load() == 0 {
 		return
 	}
 	s.detectStorm(e)
 	s.failedAt.Store(0)
-	if !isTentative || s.doubts.Add(-1) <= 0 {
+	if !isWebSocket || !s.isUnproven() {
 		s.clear()
+	} else if s.accepted.Add(1) == 1 {
+		s.unprovenUntil.Store(monotonic.Now() + int64(proofTime))
 	}
 }
 
-// fail records that the client of l has failed. A sticky client does not count: it would go on failing during the
-// pause, and so could keep all new clients away.
+// fail records that the client of l has failed. A sticky client does not count: it would go on failing during the pause,
+// and so could keep all new clients away.
 func (s *streak) fail(l *Lease, c cause) {
-	if !l.IsSticky() {
-		s.add(c, monotonic.Now())
-		s.detectStorm(l.endpoint)
+	if s.isUnproven() && c == earlyClose && s.accepted.Add(-1) == 0 {
+		s.unprovenUntil.Store(monotonic.Now() + int64(stableTime))
+	}
+	if l.IsSticky() {
+		return
+	}
+	hasWorked, isStandby := s.since.Load() == 0 && !s.isUnproven(), l.pool.o.Policy == InOrder || l.Backend().weight == 0
+	s.add(c, 1, monotonic.Now())
+	s.detectStorm(l.endpoint)
+	for _, e := range l.pool.Endpoints() { // a client that fails here too may be the cause of another endpoint's pause
+		switch theirs := s.counterpart(l.endpoint, e); {
+		case theirs == s || theirs.failedAt.Load() == 0:
+		case isStandby && theirs.yieldsToStandby():
+			theirs.clear()
+		case hasWorked && theirs.isPaused():
+			theirs.restart()
+		}
 	}
 }
 
 // ClosedEarly records that the backend has closed the client's WebSocket with an error, just after accepting it.
-func (l *Lease) ClosedEarly() {
-	s := &l.endpoint.connections
-	s.doubts.Store(min(s.doubts.Load()+2, maxDoubts)) // one takes back the success of its 101
-	s.fail(l, earlyClose)
+func (l *Lease) ClosedEarly() { l.endpoint.connections.fail(l, earlyClose) }
+
+// counterpart returns the streak of other for the same kind of client as s, which belongs to e.
+func (s *streak) counterpart(e, other *Endpoint) *streak {
+	if s == &e.connections {
+		return &other.connections
+	}
+	return &other.requests
 }
 
 // detectStorm begins or prolongs a storm if no other endpoint does better than e. A short run of failures, as one
 // client can provoke, makes a short storm.
 func (s *streak) detectStorm(e *Endpoint) {
-	if length := min(s.pause(), stormTime); length > 0 {
-		p := e.Backend.pool
-		if until := monotonic.Now() + int64(min(length, s.waitForRelief(e, s.isUnproven()))); until > p.stormUntil.Load() {
-			p.stormUntil.Store(until)
-		}
+	if length := min(s.pause(), stormTime); length > 0 && !s.hasRelief(e, s.isUnproven()) {
+		until := &e.Backend.pool.stormUntil
+		until.Store(max(until.Load(), monotonic.Now()+int64(length)))
 	}
 }
 
-// waitForRelief returns how long it takes until an endpoint that could take the clients of e is no longer avoided. It
-// is not positive if there is one now.
-func (s *streak) waitForRelief(e *Endpoint, countsStandbys bool) time.Duration {
-	p, wait := e.Backend.pool.active.Load(), maxPause
-	for _, other := range p.Endpoints() {
+// hasRelief reports whether an endpoint that is in no pause could take the clients of e.
+func (s *streak) hasRelief(e *Endpoint, countsStandbys bool) bool {
+	p := e.Backend.pool.active.Load()
+	return e.hasOther(p.Endpoints(), func(other *Endpoint) bool {
 		isPeer := p.o.Policy != InOrder && (other.Backend.weight > 0 || e.Backend.weight == 0)
-		if other.endpointState == e.endpointState || !takesClients(other) || !isPeer && !countsStandbys {
-			continue
-		}
-		theirs := &other.requests
-		if s == &e.connections {
-			theirs = &other.connections
-		}
-		if wait = min(wait, theirs.pauseLeft()); wait <= 0 {
-			break
-		}
-	}
-	return wait
+		return (isPeer || countsStandbys) && takesClients(other) && !s.counterpart(e, other).isPaused()
+	})
 }
 
 // noteReturn records that e is about to be marked up after an outage that a probe has confirmed. Anything less is no
 // restart: a server that is shutting down may reject a client, pass a probe, and only then stop.
-func (e *Endpoint) noteReturn(p *Pool) {
-	now, downSince := monotonic.Now(), e.downSince.Load()
-	previous := e.returnedAt.Swap(now)
+func (e *Endpoint) noteReturn() {
+	previous := e.returnedAt.Swap(monotonic.Now())
+	if e.relapses.Add(1); e.downSince.Load()-previous >= int64(stableTime) {
+		e.relapses.Store(0)
+	}
 	for _, s := range []*streak{&e.requests, &e.connections} {
 		s.clear()
-		if downSince-previous < int64(stableTime) {
-			s.add(crashLoop, previous)
-		} else if e.Backend.Opaque && !p.o.ActiveChecks { // a Redis that is loading its data listens, and rejects each command
-			s.add(opaqueReturn, downSince)
+		s.unprovenUntil.Store(monotonic.Now() + int64(stableTime))
+		if e.relapses.Load() >= 2 {
+			s.add(crashLoop, longRun, previous)
 		}
-		s.doubts.Store(2) // the first 101 proves nothing
-		s.unprovenUntil.Store(now + int64(stableTime))
 	}
 }
 
 // isInCrashLoop reports whether clients avoid the endpoint for a crash loop, so that only probes can see its next crash.
 func (s *standing) isInCrashLoop() bool {
-	return s.connections.cause.load() == crashLoop && s.connections.pauseLeft() > 0
+	return s.connections.cause.load() == crashLoop && s.connections.isPaused()
 }
 
-// forgive forgets the failures and the outage of e, because an operator has put it back into rotation.
+// forgive forgets the failures and the returns of e, because an operator has put it back into rotation.
 func (e *Endpoint) forgive() {
 	e.requests.clear()
 	e.connections.clear()
 	e.returnedAt.Store(0)
-	e.downSince.Store(monotonic.Now())
 }
 
 // awaitsOtherEndpoints reports whether a long-lived client that has waited through an outage of all endpoints should
@@ -202,7 +217,7 @@ func (e *Endpoint) forgive() {
 func (a Admission) awaitsOtherEndpoints(policy Policy) bool {
 	l, r := a.lease, a.lease.retry
 	hasWaited := r.wasOnHold() || l.healthyOnly && a.HasWaited()
-	if !hasWaited || policy == InOrder || policy == Hash || !l.isLongLived() {
+	if !hasWaited || l.pool.o.Unpaced || policy == InOrder || policy == Hash || !l.isLongLived() {
 		return false
 	}
 	isInStorm := monotonic.Now()-l.pool.health.outageEnded.Load() < int64(stormTime)

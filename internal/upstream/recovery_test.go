@@ -12,6 +12,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/kzfast/kzfast/internal/testutil/testkit"
 	"github.com/kzfast/kzfast/internal/util/runclock"
 )
 
@@ -238,6 +239,7 @@ func TestStickyClientsAreNeitherMovedNorCounted(t *testing.T) {
 func TestPagesDoNotHideFailingWebSockets(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r, sockets, pages := startedRig(t, 2, Options{Policy: RoundRobin}), 0, 0
+		r.restart(time.Second)
 		for range 10 {
 			sockets += r.stream(400*time.Millisecond, webSocket, closesEarly)
 			pages += r.stream(400*time.Millisecond, Request{}, serves)
@@ -266,6 +268,8 @@ func TestCrashLoopGetsNoClients(t *testing.T) {
 			r.restart(2 * time.Second)
 			r.stream(uptime, webSocket, serves)
 			r.restart(2 * time.Second)
+			r.stream(uptime, webSocket, serves)
+			r.restart(2 * time.Second)
 			got := 0
 			for range 5 {
 				got += r.stream(uptime, webSocket, serves)
@@ -287,15 +291,19 @@ func TestCrashLoopGetsNoClients(t *testing.T) {
 
 func TestWhatIsNoCrashLoop(t *testing.T) {
 	for name, before := range map[string]func(*rig){
-		"a restart a minute earlier": func(r *rig) {
+		"a deploy and its rollback": func(r *rig) { r.restart(time.Second) },
+		"two restarts a minute earlier": func(r *rig) {
+			r.restart(time.Second)
 			r.restart(time.Second)
 			pass(stableTime)
 		},
 		"a rejection during the shutdown": func(r *rig) {
+			r.restart(time.Second)
 			r.connect(Request{}).MarkStopping()
 			pass(2 * minBackoff)
 		},
 		"a drained restart": func(r *rig) {
+			r.restart(time.Second)
 			r.Backends()[0].SetDrained(true)
 			r.restart(time.Second)
 			r.Backends()[0].SetDrained(false)
@@ -311,36 +319,126 @@ func TestWhatIsNoCrashLoop(t *testing.T) {
 	}
 }
 
-func TestTCPBackendGetsTimeToLoadUnlessItIsChecked(t *testing.T) {
-	for isActive, want := range map[bool][]int{false: {0, 10}, true: {40, 10}} {
+func TestTCPBackendKeepsItsBackoffUnlessItIsChecked(t *testing.T) {
+	for isActive, want := range map[bool][]int{false: {0, 10}, true: {70, 10}} {
 		synctest.Test(t, func(t *testing.T) {
 			r := newRig(t, 2, Options{ActiveChecks: isActive})
 			r.Backends()[0].Opaque = true
 			r.Start()
 			pass(time.Hour + time.Second)
-			r.restart(7 * time.Second)
-			early := r.stream(4*time.Second, webSocket, serves)
+			r.restart(7100 * time.Millisecond) // The backoff lasts until 15 s.
+			early := r.stream(7*time.Second, webSocket, serves)
 			pass(time.Second)
 			wants(t, fmt.Sprint("active check: ", isActive), []int{early, r.stream(time.Second, webSocket, serves)}, want...)
 		})
 	}
 }
 
+// withBadClient lets one client fail at every backend once a second, for 100 s. From the time first on, others arrive at
+// random, with the mean gap. It returns how many of those each backend serves.
+func (r *rig) withBadClient(seed uint64, request Request, fails reply, first, gap time.Duration) []int {
+	const tick = 50 * time.Millisecond
+	got, random := make([]int, len(r.off)), rand.New(rand.NewPCG(seed, 0))
+	for now := time.Duration(0); now < 100*time.Second; now += tick {
+		if now%time.Second == 0 {
+			l := r.connect(request)
+			fails(l)
+			l.Release()
+		}
+		if pass(tick); now >= first && random.Int64N(int64(gap)) < int64(tick) {
+			backend, _ := r.visit(request, serves)
+			got[backend]++
+		}
+	}
+	return got
+}
+
+// After a restart, the failing client is alone for up to 13 s, and looks like a backend that is not ready until it has
+// failed at the second one too. That can divert the clients of one second.
+func TestOneClientHardlyChangesTheShareOfAStandbyOrACanary(t *testing.T) {
+	testkit.Slow(t)
+	for name, c := range map[string]struct {
+		options Options
+		most    float64 // the share of the second backend
+	}{
+		"standby":               {Options{Policy: InOrder}, 0.001},
+		"backup":                {Options{Policy: RoundRobin, Weights: []int{1, 0}}, 0.001},
+		"canary":                {Options{Policy: RoundRobin, Weights: []int{19, 1}}, 0.1},
+		"canary by connections": {Options{Policy: LeastConnections, Weights: []int{19, 1}}, 0.1},
+	} {
+		for request, fails := range map[Request]reply{{}: responds(http.StatusInternalServerError), webSocket: closesEarly} {
+			for _, hasRestarted := range []bool{false, true} {
+				for _, gap := range []time.Duration{500 * time.Millisecond, 2 * time.Second} {
+					all, second := 0, 0
+					for seed := range uint64(10) {
+						synctest.Test(t, func(t *testing.T) {
+							r := startedRig(t, 2, c.options)
+							if hasRestarted {
+								r.restart(2 * time.Second)
+							}
+							got := r.withBadClient(seed, request, fails, time.Duration(seed)*1500*time.Millisecond, gap)
+							all, second = all+got[0]+got[1], second+got[1]
+						})
+					}
+					if float64(second) > c.most*float64(all) {
+						t.Errorf("%s, WebSockets %v, restart %v, gap %v: it gets %d of %d clients", name, request.Framed, hasRestarted, gap, second, all)
+					}
+				}
+			}
+		}
+	}
+}
+
+func TestStrayErrorsElsewhereDoNotEndTheProtection(t *testing.T) {
+	for _, policy := range []Policy{RoundRobin, LeastConnections} {
+		synctest.Test(t, func(t *testing.T) {
+			r, failed := startedRig(t, 3, Options{Policy: policy}), 0
+			r.openWebSockets(6)
+			r.restart(time.Second)
+			for i := range 3000 {
+				l := r.connect(Request{})
+				switch {
+				case l.Backend().Index == 0:
+					failed++
+					l.Responded(http.StatusServiceUnavailable)
+				case i%100 == 0:
+					l.Responded(http.StatusInternalServerError)
+				default:
+					serves(l)
+				}
+				l.Release()
+				pass(10 * time.Millisecond)
+			}
+			if failed > 150 {
+				t.Errorf("policy %d: %d of 3000 clients fail at the broken backend", policy, failed)
+			}
+		})
+	}
+}
+
+func TestRuleIsOffWithoutPacing(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := startedRig(t, 2, Options{Policy: RoundRobin, Unpaced: true})
+		r.restart(time.Second)
+		wants(t, "clients of a failing backend", []int{r.stream(4*time.Second, webSocket, closesEarly)}, 20)
+	})
+}
+
 func TestAvoidanceNamesItsCause(t *testing.T) {
 	for want, provoke := range map[cause]func(*rig){
 		serverError: func(r *rig) { r.stream(3*time.Second, Request{}, responds(http.StatusBadGateway)) },
-		earlyClose:  func(r *rig) { r.stream(3*time.Second, webSocket, closesEarly) },
-		crashLoop: func(r *rig) {
+		earlyClose: func(r *rig) {
 			r.restart(time.Second)
-			r.restart(time.Second)
+			r.stream(3*time.Second, webSocket, closesEarly)
 		},
-		opaqueReturn: func(r *rig) {
-			r.Backends()[0].Opaque = true
-			r.restart(time.Second)
+		crashLoop: func(r *rig) {
+			for range 3 {
+				r.restart(time.Second)
+			}
 		},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			r := startedRig(t, 2, Options{Policy: RoundRobin})
+			r := startedRig(t, 2, Options{Policy: LeastConnections})
 			provoke(r)
 			if got, other := r.Endpoints()[0].Avoidance(), r.Endpoints()[1].Avoidance(); got != explanations[want] || other != "" {
 				t.Errorf("got %q and %q, want only %q", got, other, explanations[want])

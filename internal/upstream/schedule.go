@@ -87,9 +87,15 @@ func (h *healthChecker) hasClients(endpoints []*Endpoint, now time.Time) bool {
 // mayBeRestarting reports whether e went down less than restartWindow ago, and so should get early probes. The window
 // starts again when an outage of all endpoints ends, since the other backends are likely to recover soon after the
 // first.
+//
+// A Redis that is loading its data listens and rejects each command, which the gateway cannot see. So a TCP backend
+// without an active check gets early probes only while the clients return after such an outage.
 func (h *healthChecker) mayBeRestarting(e *Endpoint, now time.Time) bool {
-	since := max(e.downSince.Load(), h.outageEnded.Load())
-	return e.isDown() && !e.isUnused.Load() && monotonic.Nanos(now)-since < int64(restartWindow)
+	since, window := max(e.downSince.Load(), h.outageEnded.Load()), restartWindow
+	if e.Backend.Opaque && !h.pool().o.ActiveChecks {
+		since, window = h.outageEnded.Load(), stormTime
+	}
+	return e.isDown() && !e.isUnused.Load() && monotonic.Nanos(now)-since < int64(window)
 }
 
 // watchOnly stops watching all addresses but those in watched, which the checker has joined. The caller must hold h.mu.
@@ -107,13 +113,11 @@ func (h *healthChecker) watchOnly(watched map[netip.AddrPort]*outage.Watches) {
 func (h *healthChecker) nextProbeAt(e *Endpoint, isAwaited bool) time.Time {
 	s := &e.probe
 	switch {
-	case !e.isDown() && e.isInCrashLoop():
-		return earlier(s.next, s.last.Add(minBackoff))
-	case !e.state.load().isConfirmed(), s.streak > 0: // keep the scheduled time: e has just gone down, or has begun to pass its checks
+	case !e.state.load().isConfirmed() && !e.isInCrashLoop(), s.streak > 0: // keep the scheduled time: e has just gone down, or has begun to pass its checks
 		return s.next
 	case h.pool().Waiting() > 0, isAwaited && e.lastConnect.load() == refused:
 		return earlier(s.next, s.last.Add(fastInterval))
-	case isAwaited:
+	case isAwaited, e.isInCrashLoop():
 		return earlier(s.next, s.last.Add(minBackoff))
 	}
 	return s.next

@@ -17,8 +17,6 @@ const (
 	startGap = 300 * time.Millisecond
 	// returnTime is how soon a backend that passes its first check is in use.
 	returnTime = time.Second
-	// loadTime is how long clients avoid a TCP backend that has returned without a health check.
-	loadTime = 5 * time.Second
 	// maxCrowd is the number of long-lived clients whose spread is judged, unless the limits allow fewer.
 	maxCrowd = 24
 	// calmTime outlasts the longest backoff, so that all backends are up before a deploy, and then the minute in which
@@ -89,8 +87,8 @@ func (c *complement) checkSpread() {
 	if c.Is("client", "get", "post") || !c.Is("replicas", "round-robin", "least-connections") {
 		return
 	}
-	if c.Is("client", "tcp") && c.Is("checks", "default") {
-		time.Sleep(loadTime)
+	if c.Is("client", "tcp") && c.Is("checks", "default") { // without a health check, TCP backends keep the backoff
+		return
 	}
 	kind, size := webSocket, min(c.size, maxCrowd)
 	if c.Is("limit", "none") {
