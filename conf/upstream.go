@@ -48,7 +48,7 @@ var upstreamRows = []Entry{
 	row("kz:connect.weights", CSV, "", "Weights in the order of the connects, such as `2,1,0`. 0 marks a backup").unset("1 each").each(weightsFault),
 	row("kz:connect.maximum", Integer, "0", "Maximum connections per backend and member (`http.proxy`: requests in flight). 0 is unlimited").reading(countUpTo(1<<31 - 1)),
 	row("kz:connect.rate", Integer, "0", "Maximum new connections per second and backend (`http.proxy`: requests). 0 is unlimited").reading(countUpTo(1<<31 - 1)),
-	oneOf("kz:connect.pacing", "on", "While the listen queue of a backend drops connections, or its handshakes show an overload, [clients wait for their turn](backend-connections.md#pacing). With `off`, all are connected at once",
+	oneOf("kz:connect.pacing", "on", "While the listen queue of a backend drops connections, or its handshakes show an overload, [clients wait for their turn](backend-connections.md#pacing). With `off`, all are connected at once, and no backend is [avoided](backend-selection.md#backends-that-fail-their-clients)",
 		means("on", false), means("off", true)),
 	row("kz:connect.handshakes", Integer, "0", "Maximum [unanswered WebSocket handshakes](backend-connections.md#unanswered-handshakes) per backend address and member. With 0, they are limited only in an overload").
 		reading(countUpTo(1<<31 - 1)).on(handshakingBackends),

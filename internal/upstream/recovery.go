@@ -21,8 +21,8 @@ import (
 
 const (
 	// pauseFactor limits a pause to a multiple of how long the endpoint has been failing, so that a burst of errors
-	// costs little. Five seconds of errors after a return cost three or four clients.
-	pauseFactor = 8
+	// costs little. Five seconds of errors after a return cost three clients.
+	pauseFactor = 10
 	// maxPause is how late a client may find that an endpoint works again. An endpoint that never does fails one
 	// client in that time.
 	maxPause = 5 * time.Second

@@ -114,7 +114,7 @@ func TestBackendThatIsNotReadyCostsFewClients(t *testing.T) {
 					r := startedRig(t, backends, Options{Policy: policy})
 					r.openWebSockets(2 * backends)
 					r.restart(4 * time.Second)
-					most := map[Policy]int{InOrder: 8, RoundRobin: 3, LeastConnections: 4}[policy]
+					most := map[Policy]int{InOrder: 8, RoundRobin: 3, LeastConnections: 3}[policy]
 					if failed := r.stream(5*time.Second, c.request, c.reply); failed > most {
 						t.Errorf("%d of 50 clients fail, want %d at most", failed, most)
 					}
