@@ -220,7 +220,7 @@ func (t *teardown) closeBackend() {
 	p, frame := t.p, t.up.frame
 	switch {
 	case !isBytes(p.backend) || frame == resetFrame:
-	case frame.reason == session.KickReason && t.stream == nil: // A relaying member has removed the client.
+	case t.isKick(frame):
 		frame = resetFrame
 	default: // A TCP backend gets a FIN even if its WebSocket client has sent no Close frame.
 		frame.code = wsproto.CodeNormal
@@ -275,7 +275,7 @@ func (t *teardown) forwardBackendClose(code wsproto.Code, reason []byte) bool {
 func (t *teardown) onClientClosed(client session.Channel, frame closeFrame) {
 	p := t.p
 	t.stream.stopChecks()
-	if t.stream.passClientFailure(client, frame) || t.isUploadCut(client, frame) {
+	if t.stream.passClientFailure(client, frame) || t.isUploadCut(client, frame) || t.isKick(frame) {
 		frame = resetFrame
 	}
 	frame = t.markForced(client, frame)
@@ -300,6 +300,11 @@ func (t *teardown) onClientClosed(client session.Channel, frame closeFrame) {
 		p.s.trackOrphan(p)
 		t.closeBackend()
 	}
+}
+
+// isKick reports whether frame says that an operator has removed the client of a TCP backend, here or at a relaying member.
+func (t *teardown) isKick(frame closeFrame) bool {
+	return frame.reason == session.KickReason && t.stream == nil && isBytes(t.p.backend)
 }
 
 // answerBackend completes the close that the backend has begun.

@@ -20,6 +20,8 @@ func TestRareScenarios(t *testing.T) {
 			"option=gradual event=stop up=many replies=on client-pace=crawls closer=backend other=fails failure=vanishes attempt=retry",
 		"a kick behind a tunnel confirms nothing after the backend's FIN": "sessions 283242283 backend=tcp path=tunnel option=two-loops event=kick " +
 			"target=back up=large down=many replies=on other=fails failure=half-closes attempt=retry",
+		"a kick at a relay resets a TCP backend that has half-closed": "sessions 137951828 backend=tcp path=relay event=kick up=ticker down=many " +
+			"client-pace=slow closer=backend",
 		"a shutdown does not answer a TCP client's FIN for its backend": "sessions 633956475 client=tcp event=stop up=few down=many replies=on " +
 			"client-pace=pauses backend-pace=pauses other=mute",
 		"a shutdown does not wait for a vanished event stream without events": "sessions 363159110 client=events backend=tcp option=gradual event=stop replies=on " +
