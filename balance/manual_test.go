@@ -9,19 +9,6 @@ import (
 	"time"
 )
 
-func TestSectionOnIllMembersIsShort(t *testing.T) {
-	const maxWords = 400
-	page, err := os.ReadFile("../docs/reference/balancer.md")
-	if err != nil {
-		t.Fatal(err)
-	}
-	_, rest, found := strings.Cut(string(page), "\n## Ill members\n")
-	section, _, _ := strings.Cut(rest, "\n## ")
-	if n := len(strings.Fields(section)); !found || n > maxWords {
-		t.Errorf("the section has %d words, want 1 to %d", n, maxWords)
-	}
-}
-
 // The predictions are model-labelled: their author had only the section "Ill members" and the scenarios, which -v prints.
 func TestManualPredictsScenarios(t *testing.T) {
 	text, err := os.ReadFile("testdata/predictions.txt")

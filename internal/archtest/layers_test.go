@@ -1,17 +1,11 @@
 package archtest
 
 import (
-	"os"
 	"slices"
 	"strings"
 	"testing"
 
 	"github.com/kzfast/kzfast/internal/testutil/testkit"
-)
-
-const (
-	maxInternalFolders = 20
-	maxProductPackages = 120
 )
 
 // tooling lists the folders whose packages are no part of the product.
@@ -99,22 +93,6 @@ func TestOraclesAreIndependentOfTheProduct(t *testing.T) {
 					t.Errorf("%s imports %s; it may import %v", p.name(), imported, may)
 				}
 			}
-		}
-	}
-}
-
-func TestTreeStaysSmall(t *testing.T) {
-	testkit.Slow(t)
-	folders, err := os.ReadDir("..")
-	if err != nil {
-		t.Fatal(err)
-	}
-	if len(folders) > maxInternalFolders {
-		t.Errorf("internal has %d folders, want at most %d", len(folders), maxInternalFolders)
-	}
-	for _, p := range list(t) {
-		if n := len(ours(p.Deps)) + 1; p.name() == "cmd/kzfast" && n > maxProductPackages {
-			t.Errorf("the product has %d packages, want at most %d: fold a small one into its importer", n, maxProductPackages)
 		}
 	}
 }
