@@ -86,7 +86,7 @@ func (l lastReports) order(services map[string]outcomes.Estimate) []string {
 }
 
 // ApplyHealthReport applies a health report that another member has encoded with [Directory.AppendHealthReport]. The
-// report is empty if that member runs a release before 1.7.0.
+// report may be empty.
 func (d *Directory) ApplyHealthReport(member string, report []byte) {
 	d.mu.Lock()
 	defer d.mu.Unlock()

@@ -65,7 +65,7 @@ groups:
           runbook: https://github.com/kzfast/kzfast/blob/main/docs/operating.md#gatewayrecordlate
 
       - alert: GatewayCertificateExpires
-        # Not before the last quarter of its lifetime, because ACME clients renew at a third. Members before 1.4.0 report no lifetime.
+        # Not before the last quarter of its lifetime, because ACME clients renew at a third. The rule also covers a member that reports no lifetime.
         expr: |
           min by (job, alias) (
             gateway_tls_certificate_expiry_timestamp_seconds{store="keystore"} - time() < 14 * 86400

@@ -25,7 +25,7 @@ type Carrier interface {
 	Release(reset bool)
 	// Addr is the address of both ends.
 	Addr() netip.AddrPort
-	// Lasts reports whether the conn survives a reload.
+	// Lasts reports whether the conn survives a binary upgrade.
 	Lasts() bool
 }
 
@@ -43,7 +43,7 @@ type (
 // after Release.
 type Carried struct {
 	loop   *Loop
-	c      *Conn // nil after a reload, until the conn is restored
+	c      *Conn // nil after a binary upgrade, until the conn is restored
 	by     Carrier
 	unread *outbound // received while the conn was paused; nil when there is nothing
 	ended  bool      // EOF follows the unread bytes
@@ -344,7 +344,7 @@ func (l *Loop) each(fn func(*Conn)) {
 	l.engine.table.each(l, fn)
 }
 
-// A CarriedSnapshot is the snapshot of a [Carried], which its carrier saves across a reload.
+// A CarriedSnapshot is the snapshot of a [Carried], which its carrier saves across a binary upgrade.
 type CarriedSnapshot struct {
 	FD     int // as in the [Kept] of its conn
 	Unread []byte

@@ -103,7 +103,7 @@ const (
 // [ErrSlowConsumer], rounded up to 64 KiB and at most 4 GiB; 0 means Options.Limit.
 func (c *Conn) SetLimit(n int) { c.limit = units(n, limitUnit) }
 
-// SetHighWater sets the number of queued bytes above which Over reports true,
+// SetHighWater sets the number of queued bytes above which Congested reports true,
 // rounded up to 256 and at most 16 MiB; half of it is the low-water mark. 0 means
 // Options.HighWater and Options.LowWater.
 func (c *Conn) SetHighWater(n int) { c.high = units(n, highUnit) }

@@ -23,7 +23,7 @@
 // So no method of Conn ever calls back into its caller.
 //
 // A typical handler answers in the buffer it was lent with [Conn.Send], sets its
-// inactivity timer anew with [Conn.SetTimeout], pauses its conn while Over is true, and resumes
+// inactivity timer anew with [Conn.SetTimeout], pauses its conn while Congested is true, and resumes
 // it in Drained: see the example.
 //
 // # Sleep
@@ -40,7 +40,7 @@
 // # Back-pressure
 //
 // What the kernel does not take is queued in pooled chunks and counted in bytes,
-// per conn and for the engine. Above HighWater [Conn.Over] reports true, and once the
+// per conn and for the engine. Above HighWater [Conn.Congested] reports true, and once the
 // queue has fallen to LowWater Drained is called. A conn whose queue would pass its
 // limit, or the engine's MaxPending, is reset. [Conn.Pause] removes read interest, so
 // that the peer's window closes and memory stays flat.
@@ -48,7 +48,7 @@
 // # Zero copy
 //
 // On Linux, [Conn.SendFile] and [Conn.SpliceFrom] move bytes inside the kernel. They send
-// what the socket has room for, and report a full socket by Over although nothing is queued.
+// what the socket has room for, and report a full socket by Congested although nothing is queued.
 //
 // # Send timeout
 //

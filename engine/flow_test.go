@@ -242,7 +242,7 @@ func TestBackPressureKeepsMemoryFlat(t *testing.T) {
 			drained: func(c *Conn) {
 				drains++
 				if n := c.Pending(); n > high/2 || c.Congested() {
-					t.Errorf("Drained with %d bytes queued, Over %v", n, c.Congested())
+					t.Errorf("Drained with %d bytes queued, Congested %v", n, c.Congested())
 				}
 				c.Resume()
 			},
@@ -365,7 +365,7 @@ func TestPauseResumeInOneTurn(t *testing.T) {
 	}
 }
 
-// A relay between two conns with nothing but Over, Pause, Drained and Resume.
+// A relay between two conns with nothing but Congested, Pause, Drained and Resume.
 func TestRelayFlowControl(t *testing.T) {
 	e := start(t, Options{Loops: 1, HighWater: 32 << 10})
 	sink := listen(t, e, (&funcs{data: func(c *Conn, p []byte) { c.Write(p) }, drained: func(c *Conn) { c.Resume() }}).on)

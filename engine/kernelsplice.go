@@ -48,7 +48,7 @@ func (l *Loop) offerSplice(c *Conn, isFirstRead bool) bool {
 // copying them through the process. They follow what has been written, and failures are as for Write.
 //
 // It moves nothing if the source has nothing, if splicing does not pay or is not possible, or if the socket of c is
-// full. In the last case Over reports true, and Drained follows.
+// full. In the last case Congested reports true, and Drained follows.
 func (c *Conn) SpliceFrom(fd, n int) (moved int) {
 	l := c.loop.Load()
 	n = min(n, c.spliceLimit(l))

@@ -23,11 +23,11 @@ type Options struct {
 	// ReadBuffer is the size in bytes of each loop's shared read buffer, the
 	// most that one Data call can carry; 0 means 64 KiB.
 	ReadBuffer int
-	// HighWater is the number of queued bytes above which [Conn.Over] reports
+	// HighWater is the number of queued bytes above which [Conn.Congested] reports
 	// true; 0 means 64 KiB.
 	HighWater int
 	// LowWater is the number of queued bytes at which [Handler.Drained] is
-	// called after Over was true; 0 means half of HighWater.
+	// called after Congested was true; 0 means half of HighWater.
 	LowWater int
 	// Limit is the number of queued bytes above which a conn is reset with
 	// [ErrSlowConsumer]; 0 means 16 MiB.

@@ -12,7 +12,7 @@ import (
 )
 
 // SendFile sends up to n bytes of the regular file fd from offset, without copying them through the process. It queues
-// nothing: when the socket is full, it sends less or nothing, Over reports true, and Drained follows. The bytes should
+// nothing: when the socket is full, it sends less or nothing, Congested reports true, and Drained follows. The bytes should
 // be in the page cache, or the loop waits for the disk.
 //
 // The error is [errors.ErrUnsupported] if the caller has to read and Write the bytes instead, and [io.ErrUnexpectedEOF]
@@ -94,7 +94,7 @@ func (c *Conn) mapIntoPipe(l *Loop, file int, offset int64, n int) (filled int) 
 // SendFile reports [errors.ErrUnsupported]: the bytes have to be encrypted.
 func (t *TLS) SendFile(int, int64, int) (int, error) { return 0, errors.ErrUnsupported }
 
-// canBypassQueue reports whether bytes may go straight to the socket. If earlier ones are queued, Over reports true
+// canBypassQueue reports whether bytes may go straight to the socket. If earlier ones are queued, Congested reports true
 // from now on.
 func (c *Conn) canBypassQueue() bool {
 	if c.flags&(flagBlocked|flagNoWrite) == flagBlocked {
@@ -109,7 +109,7 @@ func (c *Conn) countZeroCopy(l *Loop, n int) {
 	l.count.zeroCopyBytes += int64(n)
 }
 
-// awaitRoom makes c, which has nothing queued, report Over until its socket is writable.
+// awaitRoom makes c, which has nothing queued, report Congested until its socket is writable.
 func (c *Conn) awaitRoom(l *Loop) {
 	c.block(l)
 	c.flags |= flagOver | flagReread // the poller has to look again, since no send has failed that an event would follow

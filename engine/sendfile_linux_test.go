@@ -30,7 +30,7 @@ func serveDescriptor(t *testing.T, e *Engine, fd int, head, content []byte, prep
 	send := func(c *Conn) {
 		n, err := c.SendFile(fd, int64(offset), len(content)-offset)
 		if offset += n; err != nil || offset < len(content) && !c.Congested() {
-			t.Errorf("at byte %d: %v, and Over is %v", offset, err, c.Congested())
+			t.Errorf("at byte %d: %v, and Congested is %v", offset, err, c.Congested())
 		}
 	}
 	h := &funcs{drained: send, data: func(c *Conn, _ []byte) {

@@ -57,7 +57,7 @@ func (e *spliceEnd) open(c *Conn) Handler {
 	return e
 }
 
-// EOF reads the state of the opposite direction from the conns, which preserve it across a reload.
+// EOF reads the state of the opposite direction from the conns, which preserve it across a binary upgrade.
 func (e *spliceEnd) EOF() {
 	e.other.SawEOF = e.other.c.flags&flagEOF != 0 || e.c.flags&flagFinSent != 0
 	e.SpliceEnd.EOF()

@@ -100,7 +100,7 @@ func (t *TLS) DeliversWholeReads() bool { return t.ours() && t.c.DeliversWholeRe
 // HasEOF is [Conn.HasEOF], for a close_notify as well.
 func (t *TLS) HasEOF() bool { return t.flags&(endOwed|endTold) == endOwed|endTold }
 
-// Congested is [Conn.Over].
+// Congested is [Conn.Congested].
 func (t *TLS) Congested() bool { return t.c.Congested() }
 
 // SetHighWater is [Conn.SetHighWater], in bytes of ciphertext.

@@ -2,7 +2,7 @@
 // Debian and Red Hat, a container image, a bill of materials and checksums.
 //
 //	make release                  into dist/
-//	make release VERSION=1.0.0    the same, if the source is that release
+//	make release VERSION=1.9.0    the same, if the source is that release
 //
 // A commit gives the same bytes wherever it is built.
 package main
@@ -20,7 +20,7 @@ import (
 
 func main() {
 	out := flag.String("out", "../dist", "`folder` for the files; what it has is removed")
-	version := flag.String("version", "", "the `release` that you expect, such as 1.0.0; the source says which it is")
+	version := flag.String("version", "", "the `release` that you expect, such as 1.9.0; the source says which it is")
 	systems := flag.String("systems", "", "build for `these` only, such as linux or linux/amd64,darwin/arm64")
 	flag.Parse()
 	r := &release{source: "..", out: *out, version: build.This().Release}

@@ -337,7 +337,7 @@ func lost(c *conn, err error) error {
 
 var errNotWhole = errors.New("not all messages came back")
 
-// Values of Kz-Redirect, each of which means the same to release 1.2.0 as to later ones.
+// Values of Kz-Redirect.
 const (
 	redirectAlways   = "follow, always"   // even to the member that the client has reached
 	redirectOptional = "follow, optional" // as the Go client asks

@@ -111,7 +111,7 @@ func (s ownersSetup) expect(status int, requests ...string) error {
 	return nil
 }
 
-// Release 1.5.1 gave these requests owners that no backend can mean.
+// A request must not get the rules of an accept that no backend can take it for.
 func TestReleasesRegressionNeedlessOwners(t *testing.T) {
 	t.Parallel()
 	var list []regression

@@ -21,7 +21,7 @@ const (
 	ownCloseCode   = 4001
 )
 
-// Package ws, at its defaults, gets through a gateway what it gets over a direct connection. Each case fails on release 1.5.0.
+// Package ws, at its defaults, gets through a gateway what it gets over a direct connection.
 //
 //ci:slow
 func TestCongestionRows(t *testing.T) {

@@ -123,7 +123,7 @@ func ReadReply(in *bufio.Reader) (*reply, error) {
 	return r, err
 }
 
-// Follows is what a client says that wants to be redirected. A member of release 1.2.0 needs "always".
+// Follows is the header with which a client asks to be redirected, even to the member that it has reached.
 const Follows = "Kz-Redirect: follow, always"
 
 // Ask asks the balancer at addr where to go and hangs up.

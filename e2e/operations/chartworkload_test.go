@@ -39,7 +39,7 @@ func TestWithHelmChartKeepsTheObjectsOfTheLatestRelease(t *testing.T) {
 		}
 		return list
 	}
-	// --reuse-values leaves out the values that the chart of 1.5.0 lacks.
+	// --reuse-values leaves out the values that the installed chart lacks.
 	reused := []string{"--set", "workload=null,cluster=null,serviceDefaults=null,tls.keepPlaintext=null,service.extraPorts=null"}
 	for values, flags := range map[string][]string{"all.yaml": reused, "route.yaml": nil} {
 		if got, want := objects(chart, values, flags...), objects(harness.Latest.Source(t)+"/deploy/helm/kzfast", values); !reflect.DeepEqual(got, want) {

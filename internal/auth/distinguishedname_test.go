@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// The expected texts are those of release 1.8.0.
+// Configurations grant roles to these texts, so they must not change.
 func TestDistinguishedNamesAreStable(t *testing.T) {
 	sequence := pkix.RDNSequence{
 		{{Type: asn1.ObjectIdentifier{0, 9, 2342, 19200300, 100, 1, 25}, Value: "com"}},

@@ -44,8 +44,7 @@ const (
 )
 
 // sendsReceipts is the value of the ninth byte of an ack frame, and says that the sender supports delivery receipts.
-// Release 1.6.0 does not send the byte. If the peer is rolled back to that release, streams therefore stop waiting for
-// the receipts that it had offered.
+// If an ack lacks the byte, streams stop waiting for the receipts that the peer had offered.
 const sendsReceipts = 1
 
 const (

@@ -125,7 +125,7 @@ func TestSmallPoolRanksFewEndpointsForAPick(t *testing.T) {
 	}
 }
 
-// The formula is that of release 1.3.0, with which a mixed cluster must agree.
+// The members of a mixed cluster must agree on this formula.
 func TestHashOfALargePoolAgreesWithEarlierReleases(t *testing.T) {
 	rng := rand.New(rand.NewPCG(1, 0))
 	weights := rng.Perm(500)

@@ -115,7 +115,7 @@ func TestProbesOfAServerThatAcceptsConnectionsAreOneASecond(t *testing.T) {
 	}
 }
 
-// Release 1.8.0 probes at 0, 1, 3, 7 and 15 s, and then every 15 s.
+// The backoff probes at 0, 1, 3, 7 and 15 s, and then every 15 s.
 func TestDeadAddressOf500ServicesCostsOnlyTheBackoff(t *testing.T) {
 	testkit.Slow(t)
 	const services, inFirstMinute, inLaterMinute = 500, 8, 4

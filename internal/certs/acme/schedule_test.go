@@ -234,7 +234,7 @@ func TestRenewalOnTheDayOfIssueIsShared(t *testing.T) {
 	})
 }
 
-// Release 1.4.0 would discard a certificate with the same start, so it must not fill its responses.
+// A member that breaks no ties would discard a certificate with the same start, so it is sent none.
 func TestTiesAreSentOnlyToMembersThatBreakThem(t *testing.T) {
 	m := sampleManager(nil)
 	version := m.replica.get(sampleHost).version()

@@ -21,7 +21,7 @@ type orderCase struct {
 
 func (c *orderCase) has(v violation) bool { return slices.Contains(c.violations, v) }
 
-// The responses are those of release 1.2.0. Not parallel: it fills the memory of the process.
+// Clients depend on these responses. Not parallel: it fills the memory of the process.
 func TestOrderOfRefusals(t *testing.T) {
 	testkit.Slow(t)
 	ballast := limitMemory(t)

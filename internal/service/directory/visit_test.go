@@ -34,7 +34,7 @@ type visit struct {
 	status int
 	head   http.Header
 	body   bytes.Buffer
-	room   int    // bytes until Over
+	room   int    // bytes until Congested
 	over   string // "answered" or "cut"
 }
 

@@ -173,7 +173,7 @@ func (s *Snapshot) Restore() Buffer {
 	b := Buffer{first: s.First}
 	b.next = b.first
 	Records(s.Records).Each(b.Append)
-	if b.next != s.Count { // renumber: snapshots of release 1.2.0 may have an outdated First
+	if b.next != s.Count { // renumber: Count is authoritative, and First may be outdated
 		b.first, b.next = s.Count-(b.next-b.first), s.Count
 	}
 	if s.Truncated || s.InMessage && b.state == between {

@@ -171,7 +171,7 @@ func TestOutagesAreCountedAfterManyOtherStatuses(t *testing.T) {
 	var live, old, sum session.Counts
 	for status := 400; status < 430; status++ {
 		live.CountStatus(status)
-		old.Statuses.Count(status, 1) // as in release 1.5.1
+		old.Statuses.Count(status, 1) // reserves no room for these statuses
 	}
 	for _, status := range []int{500, 502, 503, 504, 505} {
 		live.CountStatus(status)

@@ -1,5 +1,5 @@
 // Package formats versions what releases exchange: during a rolling upgrade two releases form one cluster, and a
-// reload hands clients over to a process of another release.
+// binary upgrade hands clients over to a process of another release.
 //
 // Each format has a version number, and its fixed part is followed by tag-length-value fields. A reader skips unknown
 // fields, and an absent field means what it meant in releases that lacked it.
@@ -39,8 +39,8 @@ var (
 // Tunnel is the protocol between an inner and an outer gateway.
 var Tunnel = Format{"tunnels", 1, 1}
 
-// State is the format of the snapshot that a process hands to its successor in a reload. It is encoded with gob, which
-// identifies fields by name. A version above Writes is written only if the new binary has reported in its preflight check
+// State is the format of the snapshot that a process hands to its successor in a binary upgrade. It is encoded with gob,
+// which identifies fields by name. A version above Writes is written only if the new binary has reported in its preflight check
 // that it can read that version. Version 6 adds WebSockets that compress with context takeover.
 var State = Format{"state of a reload", oldestState, 6}
 

@@ -9,11 +9,11 @@ import (
 	"time"
 )
 
-// Only listeners survive a reload, not the connections that net/http has accepted from them. So before the process is
+// Only listeners survive an upgrade, not the connections that net/http has accepted from them. So before the process is
 // replaced its servers stop accepting, finish their requests and close their idle connections. New clients wait in the
 // kernel's accept queue.
 
-// servers are the HTTP servers that a reload waits for.
+// servers are the HTTP servers that an upgrade waits for.
 type servers struct {
 	mu     sync.Mutex
 	list   []*http.Server
@@ -44,7 +44,7 @@ func (l *Listeners) Watch(server *http.Server) {
 	s.list = append(s.list, server)
 }
 
-// MarkStream declares that the response to r may last for hours, so that a reload does not wait for it.
+// MarkStream declares that the response to r may last for hours, so that an upgrade does not wait for it.
 func MarkStream(r *http.Request) {
 	if mark, ok := r.Context().Value(streamKey{}).(func()); ok {
 		mark()

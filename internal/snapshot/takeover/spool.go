@@ -9,7 +9,7 @@ import (
 	"syscall"
 )
 
-// A Spool is the file descriptor of an in-memory file. During a reload, the old process streams a large part of its
+// A Spool is the file descriptor of an in-memory file. During an upgrade, the old process streams a large part of its
 // snapshot into the file, so that it never has to hold that part on its heap.
 type Spool int
 

@@ -6,7 +6,7 @@ import (
 	"path/filepath"
 )
 
-// pathVariable names the environment variable that passes [StartPath] to the new process of a reload. The new process
+// pathVariable names the environment variable that passes [StartPath] to the new process of an upgrade. The new process
 // trusts the value, because after a rollback the path legitimately leads to a different binary.
 const pathVariable = "KZFAST_TAKEOVER_PATH"
 

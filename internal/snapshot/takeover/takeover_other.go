@@ -5,7 +5,7 @@ package takeover
 // Supported reports whether this system can replace a running process.
 const Supported = false
 
-// StartPath returns "": a link that has moved would only make reloads fail.
+// StartPath returns "": a link that has moved would only make upgrades fail.
 func StartPath() string { return "" }
 
 // NewSpool returns an empty spool.

@@ -20,8 +20,8 @@ type Conn struct {
 	Dialed    transport.DialInfo // zero for one that was accepted
 	Handler   Handler
 	Out       bytes.Buffer // what was written
-	HighWater int          // bytes in Out above which Over is true; 0 for none
-	Full      bool         // what Over answers
+	HighWater int          // bytes in Out above which Congested is true; 0 for none
+	Full      bool         // what Congested answers
 	Queued    int          // bytes that wait for the peer to make room
 	Paused    bool
 	Dialling  bool // the test has neither had it connected nor spoken

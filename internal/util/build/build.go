@@ -17,7 +17,7 @@ import (
 
 // release is that of this source, and of every program, package, image and chart that is made of it.
 // docs/dev/recipes.md says how to raise it. It is a variable for tests, which have the linker set another:
-// -X github.com/kzfast/kzfast/internal/util/build.release=1.0.0.
+// -X github.com/kzfast/kzfast/internal/util/build.release=1.9.0.
 var release = "1.9.0"
 
 // The linker may set these: -X github.com/kzfast/kzfast/internal/util/build.commit=0123456789ab.
@@ -25,7 +25,7 @@ var commit, date string
 
 // A Source is what a program was built from.
 type Source struct {
-	Release string // such as 1.0.0
+	Release string // such as 1.9.0
 	// Commit is what git knows the source by: the first 12 digits of a commit, with -dirty behind it if
 	// files were changed, or the tag of a release; "unknown" if the build did not tell.
 	Commit string

@@ -44,7 +44,7 @@ func (p sharedPort) open(group netip.AddrPort, name string) *Socket {
 	return s
 }
 
-// joinPlainly opens a socket as another program or release 1.7.0 does.
+// joinPlainly opens a socket as another program does.
 func (p sharedPort) joinPlainly(group netip.AddrPort, name string) *net.UDPConn {
 	c := testkit.Must(Listen(group, name))
 	p.Cleanup(func() { c.Close() })

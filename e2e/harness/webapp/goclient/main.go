@@ -1,5 +1,5 @@
 // Goclient is a webapp.LibraryProgram for package client. Tests build it with the package of each release that they compare,
-// so it uses only what release 1.3.0 has, and stays in one file.
+// so it uses only what all of them have, and stays in one file.
 package main
 
 import (
@@ -163,7 +163,7 @@ func (a headerAdder) RoundTrip(r *http.Request) (*http.Response, error) {
 }
 
 // An ackProtector lets an acknowledgement finish after its stream has ended. To cancel it, net/http may close a connection
-// that already carries the stream's cancellation, which releases up to 1.8.0 send only once.
+// that already carries the stream's cancellation, which would then have to be sent again.
 //
 // It also logs the requests that fail, because the library does not report them.
 type ackProtector struct{ next http.RoundTripper }

@@ -98,7 +98,7 @@ func TestDrainLetsCallsFinish(t *testing.T) {
 	})
 }
 
-// Release 1.3.0 closes one WebSocket in each interval here, and listens until the last has gone.
+// The gateway closes one WebSocket in each interval here, and listens until the last has gone.
 func TestGradualShutdownListensAsLongAsItAlwaysHas(t *testing.T) {
 	simulate(t, func(r *rig) {
 		p := r.startPlainPair("gradual")
