@@ -16,7 +16,7 @@ const (
 
 func TestSessionHasFewInterfaces(t *testing.T) {
 	names := []string{"Transport", "Handler"} // which it shares with the engine
-	typeCheck(t, []string{"./internal/session", "./internal/session/websocket", "./internal/session/loophttp", "./internal/session/emulation/wseclient"}, func(p *checkedPackage) {
+	typeCheck(t, []string{"./internal/session", "./internal/session/websocket", "./internal/session/loophttp", "./internal/kaazing/wseclient"}, func(p *checkedPackage) {
 		for _, o := range p.info.Defs {
 			if o, ok := o.(*types.TypeName); ok && o.Parent() == o.Pkg().Scope() && types.IsInterface(o.Type()) && !o.IsAlias() {
 				names = append(names, o.Name())

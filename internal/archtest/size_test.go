@@ -19,8 +19,8 @@ const (
 
 // ceilings are the sizes of what exceeds those limits. They may only shrink.
 var ceilings = map[string]int{
-	"internal/session/emulation/wseclient.Conn fields":    26,
-	"internal/session/emulation/wseclient.Conn methods":   58,
+	"internal/kaazing/wseclient.Conn fields":              26,
+	"internal/kaazing/wseclient.Conn methods":             58,
 	"internal/front files":                                67,
 	"internal/front.RequestContextSnapshot fields":        26,
 	"internal/front.Route fields":                         48,
@@ -64,7 +64,7 @@ func TestSizes(t *testing.T) {
 			t.Errorf("%s has %d %s; %d are the most: cut it by subject", name, n, what, most)
 		}
 	}
-	roots := append([]string{"internal/admin", "internal/command/cli", "internal/session", "internal/front", "internal/service/proxy", "internal/upstream"}, gatewayFolders...)
+	roots := append([]string{"internal/admin", "internal/command/cli", "internal/kaazing", "internal/session", "internal/front", "internal/service/proxy", "internal/upstream"}, gatewayFolders...)
 	for _, folder := range foldersBelow(t, roots...) {
 		files, types := measure(t, folder)
 		check(folder, "files", files, maxFiles)

@@ -5,7 +5,7 @@ import (
 
 	"github.com/kzfast/kzfast/internal/admin/api"
 	"github.com/kzfast/kzfast/internal/gateway/reload"
-	"github.com/kzfast/kzfast/internal/service/snmp"
+	"github.com/kzfast/kzfast/internal/kaazing/snmp"
 )
 
 // withoutPools lists only the services, since the MIB has no pools.
