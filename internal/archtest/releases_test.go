@@ -44,15 +44,15 @@ func TestOldReleasePattern(t *testing.T) {
 	}
 }
 
-// TestGuidesNameNoOldRelease keeps the guides about the current release.
-func TestGuidesNameNoOldRelease(t *testing.T) {
+// TestManualNamesNoOldRelease keeps the guides and the reference about the current release.
+func TestManualNameNoOldRelease(t *testing.T) {
 	changelog, err := os.ReadFile("../../CHANGELOG.md")
 	if err != nil {
 		t.Fatal(err)
 	}
 	pattern := oldReleasePattern(t, string(changelog))
 	pages := []string{"../../README.md"}
-	for _, folder := range []string{"docs", "docs/recipes"} {
+	for _, folder := range []string{"docs", "docs/recipes", "docs/reference"} {
 		found, err := filepath.Glob("../../" + folder + "/*.md")
 		if err != nil || len(found) == 0 {
 			t.Fatalf("no pages found in %s: %v", folder, err)
@@ -60,13 +60,16 @@ func TestGuidesNameNoOldRelease(t *testing.T) {
 		pages = slices.Concat(pages, found)
 	}
 	for _, page := range pages {
+		if filepath.Base(page) == "upgrade-notes.md" {
+			continue
+		}
 		text, err := os.ReadFile(page)
 		if err != nil {
 			t.Fatal(err)
 		}
 		for i, line := range strings.Split(string(text), "\n") {
 			if m := pattern.FindStringSubmatch(line); m != nil {
-				t.Errorf("%s:%d names %s: move that to docs/reference/upgrade-notes.md", page, i+1, m[1])
+				t.Errorf("%s:%d names %s: move that to CHANGELOG.md", page, i+1, m[1])
 			}
 		}
 	}
