@@ -34,6 +34,9 @@ type HTTPProxyProperties struct {
 	Headers             HeaderOptions
 	Upstream            Upstream
 
+	// DescribesWebSockets gives the WebSockets with handover use-forwarded inject, whatever UseForwarded says.
+	DescribesWebSockets bool
+
 	hasConnectTimeout bool // ConnectTimeout is written, and is not just the default
 }
 

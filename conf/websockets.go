@@ -23,6 +23,8 @@ func (l *loader) webSocketsOf(n *node, httpProxy *Service) *Service {
 		l.warnf(p.pos("kz:client.grace"), "KZ-16", "%s: <kz:client.grace> applies only to event streams here; for WebSockets it %s", l.service(n), obstacle)
 		return nil
 	}
+	// KAAZING had no handover, so its default of passing a client's forwarding headers on does not apply.
+	httpProxy.HTTPProxy.DescribesWebSockets = handsOver && !p.has("use-forwarded") && firstHop.holds(n, httpProxy)
 	s := *httpProxy
 	s.Site, s.OnlyResumable = httpProxy, !handsOver
 	s.Name, s.Type, s.Accepts, s.Connects, s.Balances = httpProxy.Name+webSocketsSuffix, "proxy", nil, nil, nil

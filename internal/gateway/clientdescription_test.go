@@ -322,3 +322,19 @@ func TestEmulatedClientsWorkBesideASiteWithoutConventions(t *testing.T) {
 		t.Errorf("an emulated WebSocket gets %s", r.Status)
 	}
 }
+
+func TestHandoverDescribesTheClientInAKaazingFile(t *testing.T) {
+	t.Parallel()
+	back, j := startJudge(t)
+	for option, isDescribed := range map[string]bool{"": true, "<use-forwarded>ignore</use-forwarded>": false} {
+		at := localAddr(t)
+		start(t, httpProxy("app", "http://"+at+"/", "http://"+back+"/", properties("<kz:handover>any-end</kz:handover>"+option)))
+		got := describedIn(j.reach(t, at, "/", with(upgradeHeaders, forgedDescription...)...))
+		if strings.Contains(got, "192.0.2.1") == isDescribed || strings.Contains(got, "X-Forwarded-For: 127.0.0.1\n") != isDescribed {
+			t.Errorf("with %q, a WebSocket's client is described by\n%s", option, got)
+		}
+		if got := describedIn(j.reach(t, at, "/", "X-Forwarded-For: 192.0.2.1")); got != "X-Forwarded-For: 192.0.2.1\n" {
+			t.Errorf("with %q, a request's client is described by\n%s", option, got)
+		}
+	}
+}

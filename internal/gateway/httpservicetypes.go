@@ -36,7 +36,7 @@ func makeHTTPProxy(g *Gateway, s *service) error {
 	o := httpproxy.Options{
 		Upstream: upstreamOptions(s, g), Loops: g.loops(), Workers: func() []*session.Worker { return g.traffic.Sessions },
 		PublicHost: c.ConnectOptions.PublicHost, NoVia: !c.ConnectOptions.Via,
-		Forwarded: p.UseForwarded, Hosts: accept.HostsOf(c), BehindProxies: len(c.AcceptOptions.TrustedProxies) > 0,
+		Forwarded: p.UseForwarded, DescribesWebSockets: p.DescribesWebSockets, Hosts: accept.HostsOf(c), BehindProxies: len(c.AcceptOptions.TrustedProxies) > 0,
 		OmitsForwarded: p.OmitsForwarded,
 		KeepLocation:   !p.RewriteLocation, LocationMappings: mappings(p.Locations), LocationPaths: p.LocationPaths,
 		RewriteCookieDomain: p.RewriteCookieDomain, CookieDomainMappings: mappings(p.CookieDomains),

@@ -131,8 +131,9 @@ func requestEdit(o *conf.HeaderOptions) *headers.Edit {
 func requestRules(c *conf.Service) (r headers.Rules) {
 	switch p := cmp.Or(c.Site, c).HTTPProxy; {
 	case p != nil:
-		r = headers.Rules{Edit: requestEdit(&p.Headers), FiltersForwarding: p.UseForwarded == mode.Inject || p.UseForwarded == mode.Exclude}
-		if p.UseForwarded == mode.Inject {
+		injects := p.InjectsForwarded() || c.Site != nil && p.DescribesWebSockets
+		r = headers.Rules{Edit: requestEdit(&p.Headers), FiltersForwarding: injects || p.UseForwarded == mode.Exclude}
+		if injects {
 			r.Injected = headers.InjectedBy(p.OmitsForwarded)
 		}
 	case c.Proxy != nil:

@@ -8,9 +8,9 @@ import (
 	"github.com/kzfast/kzfast/internal/transport"
 )
 
-// forwards reports whether the option use-forwarded lets the client's header with this name pass unchanged.
-func (s *acceptHandler) forwards(name []byte) bool {
-	switch s.h.o.Forwarded {
+// forwards reports whether the value m of use-forwarded lets the client's header with this name pass unchanged.
+func forwards(m mode.Forwarded, name []byte) bool {
+	switch m {
 	case mode.Exclude:
 		return !headers.ResemblesForwarding(name)
 	case mode.Inject:

@@ -53,6 +53,8 @@ type Options struct {
 	// PublicHost forwards the client's Host header. Otherwise the Host header names the backend, as in its Connect URL.
 	PublicHost bool
 	Forwarded  mode.Forwarded
+	// DescribesWebSockets makes [Handler.RequestFields] use the mode Inject in place of Forwarded.
+	DescribesWebSockets bool
 	// OmitsForwarded makes the mode Inject write only the X-Forwarded-* headers, and remove a received Forwarded
 	// header.
 	OmitsForwarded bool

@@ -16,15 +16,18 @@ import (
 // RequestFields returns the header fields to forward for the WebSocket handshake r, with use-forwarded applied and Via
 // added. The fields may alias r.
 func (h *Handler) RequestFields(r *session.Request) (fields []http1.Field) {
-	s := h.acceptHandlerOf(r)
+	s, forwarded := h.acceptHandlerOf(r), h.o.Forwarded
+	if h.o.DescribesWebSockets {
+		forwarded = mode.Inject
+	}
 	received, relayed, listed := s.receivedFields(r), s.relayed(r.Head), http1.ConnectionOptions(r.Fields)
 	for _, f := range received {
 		isFromMember := headers.Alike(f.Name, h.o.Relayed) || relayed && http1.EqualFold(f.Name, headers.ForwardedFor)
-		if s.forwards(f.Name) && !isFromMember && !headers.RequestHop.Ends(f.Name, listed) {
+		if forwards(forwarded, f.Name) && !isFromMember && !headers.RequestHop.Ends(f.Name, listed) {
 			fields = append(fields, f)
 		}
 	}
-	if h.o.Forwarded == mode.Inject {
+	if forwarded == mode.Inject {
 		fields = headers.InjectedBy(h.o.OmitsForwarded).AppendFields(fields, &headers.Client{
 			Addr: r.Client.RemoteAddr().Addr(), Local: r.Client.LocalAddr().Addr(), Host: r.Host, Secure: r.Secure, Relayed: relayed, Received: received,
 		})

@@ -195,7 +195,7 @@ func appendField[N, V string | []byte](dst []byte, name N, value V) []byte {
 func (s *acceptHandler) isForwarded(name, listed []byte) bool {
 	o := &s.h.o
 	switch {
-	case headers.RequestHop.Ends(name, listed), !s.forwards(name), o.Request.Drops(name):
+	case headers.RequestHop.Ends(name, listed), !forwards(o.Forwarded, name), o.Request.Drops(name):
 		return false
 	}
 	return o.Relayed == "" || !headers.Alike(name, o.Relayed)
