@@ -20,10 +20,8 @@ func (b *Bench) Build(ctx context.Context) error {
 	if b.Base != "" {
 		b.attempt(ctx, otherCheckout, b.Base, "go", "build", "-o", b.bin(otherCheckout), "./cmd/kzfast")
 	}
-	for _, p := range peers {
-		if b.wanted(p.name) {
-			b.attempt(ctx, p.name, filepath.Join(bench, "peers", p.name), "go", "build", "-trimpath", "-o", b.bin(p.name), ".")
-		}
+	if b.wanted(gnetServer) {
+		b.attempt(ctx, gnetServer, filepath.Join(bench, "peers", gnetServer), "go", "build", "-trimpath", "-o", b.bin(gnetServer), ".")
 	}
 	if b.wanted("uwebsockets") {
 		b.attempt(ctx, "uwebsockets", bench, "peers/uwebsockets/build", b.bin("uwebsockets"))

@@ -53,9 +53,7 @@ func (b *Bench) Describe(ctx context.Context) Machine {
 	} else if b.hasBuild(otherCheckout) {
 		m.Base = b.output(ctx, b.bin(otherCheckout), "version")
 	}
-	for _, p := range peers {
-		m.Versions = append(m.Versions, p.name+": "+strings.Join(required(filepath.Join(b.Root, "bench", "peers", p.name, "go.mod")), ", "))
-	}
+	m.Versions = append(m.Versions, gnetServer+": "+strings.Join(required(filepath.Join(b.Root, "bench", "peers", gnetServer, "go.mod")), ", "))
 	for _, name := range tunnelPeers {
 		m.Versions = append(m.Versions, name+": "+b.toolVersion(name))
 	}

@@ -71,9 +71,9 @@ func cpu(server string, round int, perMillion float64) Sample {
 
 func TestTable(t *testing.T) {
 	samples := []Sample{
-		cpu("floor-c", 1, 5), cpu("kzfast", 1, 5.25), cpu("gws", 1, 9),
-		cpu("floor-c", 2, 10), cpu("kzfast", 2, 11), cpu("gws", 2, 20),
-		cpu("floor-c", 3, 6), cpu("kzfast", 3, 9), {Workload: "echo", Server: "gws", Round: 3, Error: "tag"},
+		cpu("floor-c", 1, 5), cpu("kzfast", 1, 5.25), cpu(gnetServer, 1, 9),
+		cpu("floor-c", 2, 10), cpu("kzfast", 2, 11), cpu(gnetServer, 2, 20),
+		cpu("floor-c", 3, 6), cpu("kzfast", 3, 9), {Workload: "echo", Server: gnetServer, Round: 3, Error: "tag"},
 	}
 	rows := Table(samples)
 	find := func(name string) Row {
@@ -89,11 +89,11 @@ func TestTable(t *testing.T) {
 	if !strings.Contains(k.Verdict, "holds ≤ 1.1 x floor-c") || !strings.Contains(k.Verdict, "ahead of 1 of 1") {
 		t.Errorf("kzfast: verdict %q", k.Verdict)
 	}
-	if g := find("gws"); g.Rounds != 2 || g.Error != "tag" {
-		t.Errorf("gws: got %+v, want two rounds and the error", g)
+	if g := find(gnetServer); g.Rounds != 2 || g.Error != "tag" {
+		t.Errorf("the peer: got %+v, want two rounds and the error", g)
 	}
 	samples[1], samples[4] = cpu("kzfast", 1, 20), cpu("kzfast", 2, 30)
-	if v := Table(samples)[1].Verdict; !strings.Contains(v, "MISSES") || !strings.Contains(v, "BEHIND gws") {
+	if v := Table(samples)[1].Verdict; !strings.Contains(v, "MISSES") || !strings.Contains(v, "BEHIND "+gnetServer) {
 		t.Errorf("slow kzfast: verdict %q", v)
 	}
 }
@@ -117,7 +117,7 @@ func TestTableMemory(t *testing.T) {
 
 func TestMarkdown(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "B.md")
-	r := &Report{Rows: Table([]Sample{cpu("floor-c", 1, 5), {Workload: "echo", Server: "gws", Round: 1, Error: "wrong | echo"}})}
+	r := &Report{Rows: Table([]Sample{cpu("floor-c", 1, 5), {Workload: "echo", Server: gnetServer, Round: 1, Error: "wrong | echo"}})}
 	if err := r.WriteMarkdown(path); err != nil {
 		t.Fatal(err)
 	}
@@ -139,7 +139,7 @@ func TestMarkdown(t *testing.T) {
 
 func TestStat(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "r.txt")
-	r := &Report{Samples: []Sample{cpu("floor-c", 1, 5.5), {Workload: "echo", Server: "gws", Error: "x"}}}
+	r := &Report{Samples: []Sample{cpu("floor-c", 1, 5.5), {Workload: "echo", Server: gnetServer, Error: "x"}}}
 	if err := r.WriteStat(path); err != nil {
 		t.Fatal(err)
 	}
@@ -151,7 +151,7 @@ func TestStat(t *testing.T) {
 // TestLists holds the lists to one another.
 func TestLists(t *testing.T) {
 	b := &Bench{Root: "/r", Out: t.TempDir(), Log: io.Discard}
-	names := map[string]bool{goPeers: true, "": true}
+	names := map[string]bool{"": true}
 	for _, s := range Servers() {
 		if names[s.Name] {
 			t.Errorf("server %q twice", s.Name)

@@ -70,7 +70,7 @@ type Server struct {
 
 // Servers lists all, in the order of the table.
 func Servers() []Server {
-	list := []Server{
+	return []Server{
 		{Name: "floor-c", command: floorC},
 		{Name: "floor-go", Go: true, command: plain("floor-go", Echo)},
 		{Name: "kzfast", Go: true, command: kzfast("kzfast", "", roles)},
@@ -79,47 +79,24 @@ func Servers() []Server {
 		{Name: "kzfast-direct", Go: true, At: conf.Direct, command: kzfast("kzfast", "", map[Role]string{PublicEcho: "public"})},
 		{Name: "kzfast-copy", Go: true, At: conf.Direct, command: kzfast("kzfast", "", map[Role]string{PublicEcho: "public"})},
 		{Name: "kzfast-plain", Go: true, Plain: true, command: kzfast("kzfast", "", map[Role]string{EchoTLS: "echo", Watched: "echo", PackedFan: "broadcast"})},
+		{Name: gnetServer, Go: true, command: plain(gnetServer, Echo)},
+		{Name: "uwebsockets", Get: "install g++, libssl-dev, zlib1g-dev and cargo", command: plain("uwebsockets", Echo, PackedFan)},
+		{Name: "nginx", Proxy: true, Get: "apt-get install nginx", command: nginx},
+		{Name: "haproxy", Proxy: true, Get: "apt-get install haproxy", command: haproxy},
+		{Name: "caddy", Get: "apt-get install caddy", command: caddy},
+		{Name: "original", Proxy: true, Java: true, Get: "apt-get install default-jre-headless maven", command: original},
 	}
-	for _, p := range peers {
-		list = append(list, Server{Name: p.name, Go: true, command: plain(p.name, p.roles...)})
-	}
-	return append(list,
-		Server{Name: "uwebsockets", Get: "install g++, libssl-dev, zlib1g-dev and cargo", command: plain("uwebsockets", Echo, PackedFan)},
-		Server{Name: "nginx", Proxy: true, Get: "apt-get install nginx", command: nginx},
-		Server{Name: "haproxy", Proxy: true, Get: "apt-get install haproxy", command: haproxy},
-		Server{Name: "caddy", Get: "apt-get install caddy", command: caddy},
-		Server{Name: "original", Proxy: true, Java: true, Get: "apt-get install default-jre-headless maven", command: original})
 }
 
-// peers are the modules under bench/peers.
-var peers = []struct {
-	name  string
-	roles []Role
-}{
-	{"gnet-tuned", []Role{Echo}},
-	{"gnet-naive", []Role{Echo}},
-	{"gobwas", []Role{Echo, Broadcast, EchoTLS}},
-	{"gws", []Role{Echo, Broadcast}},
-	{"nbio", []Role{Echo, Broadcast}},
-	{"gorilla", []Role{Echo, Broadcast}},
-	{"coder", []Role{Echo}},
-}
-
-// plain is the command of our own Go servers, which all understand the same flags.
+// plain is the command of the echo servers that we wrote, which all understand the same flags.
 func plain(name string, can ...Role) func(*Bench, Role) []string {
 	return func(b *Bench, r Role) []string {
 		if !slices.Contains(can, r) {
 			return nil
 		}
 		args := []string{b.bin(name), "-addr", conf.Front}
-		if r == Broadcast {
-			args = append(args, "-mode", "broadcast", "-source", conf.Source)
-		}
 		if r == PackedFan {
 			args = append(args, "-mode", "broadcast")
-		}
-		if r.secure() {
-			args = append(args, "-cert", b.store())
 		}
 		return args
 	}

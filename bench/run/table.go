@@ -175,8 +175,7 @@ func judge(w Workload, rows []Row) {
 	var rivals int
 	var behind []string
 	for _, r := range rows {
-		rival := slices.Contains(w.Target.Ahead, r.Server) || slices.Contains(w.Target.Ahead, goPeers) && isPeer(r.Server)
-		if !rival || r.Rounds == 0 {
+		if !slices.Contains(w.Target.Ahead, r.Server) || r.Rounds == 0 {
 			continue
 		}
 		if rivals++; r.Figure <= own.Figure {
@@ -190,15 +189,6 @@ func judge(w Workload, rows []Row) {
 		parts = append(parts, fmt.Sprintf("ahead of %d of %[1]d rivals", rivals))
 	}
 	own.Verdict = strings.Join(parts, "; ")
-}
-
-func isPeer(name string) bool {
-	for _, p := range peers {
-		if p.name == name {
-			return true
-		}
-	}
-	return false
 }
 
 // line is one sample as progress.

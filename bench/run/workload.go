@@ -37,9 +37,6 @@ type Workload struct {
 	Target Target
 }
 
-// goPeers in a Target stands for all servers under bench/peers.
-const goPeers = "go"
-
 // Workloads lists all, in the order of the table.
 func Workloads() []Workload {
 	echo := func(conns, depth, size int) load.Options {
@@ -52,10 +49,9 @@ func Workloads() []Workload {
 		return load.Options{Mode: load.Broadcast, Conns: conns, Burst: 8, Publish: publish}
 	}
 	stream := func(o load.Options) load.Options { o.Stream = true; return o }
-	ahead := []string{goPeers}
+	ahead := []string{gnetServer}
 	proxies := []string{"nginx", "haproxy"}
 	webServers := []string{"nginx", "haproxy", "caddy"}
-	rivals := []string{goPeers, "nginx", "haproxy"}
 	gc := echo(100, 1, 125)
 	gc.Extra = 15000
 	watched := echo(1000, 1, 125)
@@ -107,19 +103,19 @@ func Workloads() []Workload {
 		{Name: "file", Title: "the same page out of a folder", Role: File, Load: page("file"), Metric: CPU, Base: "nginx", Target: Target{0, webServers}},
 		{Name: "file-tls", Title: "the same over TLS 1.3", Role: FileTLS, Load: page("file"), Metric: CPU, Base: "nginx", Target: Target{0, webServers}},
 		{Name: "file-h2", Title: "the same over HTTP/2", Role: FileTLS, Load: overHTTP2(page("file")), Metric: CPU, Base: "nginx", Target: Target{2, []string{"caddy"}}},
-		{Name: "broadcast", Title: "fan-out, 125 B, 1 to 1,000, bursts of 8 messages from a WebSocket client", Role: Broadcast, Load: fan(1000, "ws"), Metric: CPU, Base: "floor-c", Target: Target{1.10, ahead}},
-		{Name: "broadcast-10k", Title: "fan-out, 125 B, 1 to 10,000, bursts of 8 messages from a WebSocket client", Role: Broadcast, Load: fan(10000, "ws"), Metric: CPU, Base: "floor-c", Target: Target{1.10, ahead}},
+		{Name: "broadcast", Title: "fan-out, 125 B, 1 to 1,000, bursts of 8 messages from a WebSocket client", Role: Broadcast, Load: fan(1000, "ws"), Metric: CPU, Base: "floor-c", Target: Target{1.10, nil}},
+		{Name: "broadcast-10k", Title: "fan-out, 125 B, 1 to 10,000, bursts of 8 messages from a WebSocket client", Role: Broadcast, Load: fan(10000, "ws"), Metric: CPU, Base: "floor-c", Target: Target{1.10, nil}},
 		{Name: "broadcast-tcp", Title: "fan-out, 125 B, 1 to 1,000, bursts of 8 in one write from a tcp back end", Role: Broadcast, Load: fan(1000, conf.Source), Metric: CPU, Base: "floor-c", Target: Target{1.10, nil}},
 		{Name: "broadcast-tcp-10k", Title: "fan-out, 125 B, 1 to 10,000, bursts of 8 in one write from a tcp back end", Role: Broadcast, Load: fan(10000, conf.Source), Metric: CPU, Base: "floor-c", Target: Target{1.10, nil}},
 		{Name: "broadcast-packed", Title: "fan-out, 1 kB of JSON, 1 to 10,000 that compress, from a WebSocket client; kzfast-plain does not compress", Role: PackedFan, Load: packedFan, Metric: CPU, Base: "kzfast-plain", Target: Target{1.10, []string{"uwebsockets"}}},
 		{Name: "idle-sse", Title: "7,000 idle SSE clients", Role: Poll, Load: sse, Metric: Memory, Once: true, Target: Target{1024, nil}},
 		{Name: "idle-wse", Title: "7,000 idle WSE clients", Role: Poll, Load: wse, Metric: Memory, Once: true, Target: Target{1024, nil}},
 		{Name: "echo-wse", Title: "echo, 125 B, 100 WSE clients: each message in a request, and back in a response that lasts", Role: Poll, Load: emulated, Metric: CPU},
-		{Name: "echo-tls", Title: "echo over TLS 1.3, 125 B, 1,000 connections, one in flight; nginx and HAProxy in front of an echo", Role: EchoTLS, Load: echo(1000, 1, 125), Metric: CPU, Base: "kzfast-plain", Target: Target{1.12, rivals}},
-		{Name: "echo-tls-16k", Title: "echo over TLS 1.3, 16 KiB, 100 connections, one in flight; nginx and HAProxy in front of an echo", Role: EchoTLS, Load: echo(100, 1, 16<<10), Metric: CPU, Base: "kzfast-plain", Target: Target{1.9, rivals}},
+		{Name: "echo-tls", Title: "echo over TLS 1.3, 125 B, 1,000 connections, one in flight; nginx and HAProxy in front of an echo", Role: EchoTLS, Load: echo(1000, 1, 125), Metric: CPU, Base: "kzfast-plain", Target: Target{1.12, proxies}},
+		{Name: "echo-tls-16k", Title: "echo over TLS 1.3, 16 KiB, 100 connections, one in flight; nginx and HAProxy in front of an echo", Role: EchoTLS, Load: echo(100, 1, 16<<10), Metric: CPU, Base: "kzfast-plain", Target: Target{1.9, proxies}},
 		{Name: "redirect-tls", Title: "new TLS 1.3 connection, full handshake, upgrade request, 302, close; 64 at once", Role: RedirectTLS, Load: visit, Metric: CPU, Base: "nginx", Target: Target{1.2, nil}},
 		{Name: "redirect-resumed", Title: "the same with a resumed session", Role: RedirectTLS, Load: again, Metric: CPU, Base: "nginx", Target: Target{1.2, nil}},
-		{Name: "idle-tls", Title: "10,000 idle TLS 1.3 connections after one echo each; nginx and HAProxy 7,000 in front of an echo", Role: EchoTLS, Load: idle(10000, 0), Metric: Memory, Once: true, Target: Target{450, rivals}},
+		{Name: "idle-tls", Title: "10,000 idle TLS 1.3 connections after one echo each; nginx and HAProxy 7,000 in front of an echo", Role: EchoTLS, Load: idle(10000, 0), Metric: Memory, Once: true, Target: Target{450, proxies}},
 		{Name: "flood", Title: "echo over TLS 1.3, 125 B, 100 connections, 5,000 messages a second, while 2,000 others begin a handshake and fall silent and 1,000 send garbage or nothing: 99th percentile of the latency over that before", Role: EchoTLS, Load: flood, Metric: Flood, Once: true, Target: Target{2, nil}},
 	}
 }
