@@ -42,12 +42,12 @@ func newProcessList() string {
 }
 
 func TestManualListsTheOptionsThatNeedANewProcess(t *testing.T) {
-	const page = "../docs/zero-downtime.md"
+	const page = "../docs/reference/reloads.md"
 	text, err := os.ReadFile(page)
 	if err != nil {
 		t.Fatal(err)
 	}
-	at := regexp.MustCompile(`(?s)### Settings that need a new process\n.*?\n\n(- .*?\n)\n`).FindSubmatchIndex(text)
+	at := regexp.MustCompile(`(?s)## Settings that need a new process\n.*?\n\n(- .*?\n)\n`).FindSubmatchIndex(text)
 	if at == nil {
 		t.Fatalf("%s has no list of the settings that need a new process", page)
 	}
