@@ -66,8 +66,8 @@ func (l *loader) handoverObstacle(httpProxy *Service) string {
 	return ""
 }
 
-// hasTunneledWebSockets reports whether a is a tunnel name that the file also accepts as a ws or wss URI. Until 1.4 an
-// inner http.proxy needed such a service beside it, so those files must stay valid.
+// hasTunneledWebSockets reports whether a is a tunnel name that the file also accepts as a ws or wss URI. Such a
+// service may stand beside an inner http.proxy of the same name.
 func (l *loader) hasTunneledWebSockets(a *Accept) bool {
 	if a.Reversed && l.webSocketNames == nil {
 		l.webSocketNames = make(map[string]bool)
