@@ -5,7 +5,6 @@ import (
 	"io"
 	"net/netip"
 	"os"
-	"sync/atomic"
 	"time"
 
 	"github.com/kzfast/kzfast/wsproto"
@@ -334,12 +333,6 @@ func (w *Worker) moment() uint32 { return uint32(w.Uptime() / Tick) }
 
 // Age returns how long the session has lasted, in whole ticks.
 func (e *Entry) Age() time.Duration { return time.Duration(e.Worker().moment()-e.began) * Tick }
-
-// ids are given to the conversations of all loops.
-var ids atomic.Uint32
-
-// NewID is the id of a new conversation. They begin again after two billions.
-func NewID() uint32 { return ids.Add(1) & (1<<31 - 1) }
 
 // Uncount takes c off the list as if it had never been added. It does nothing if c is not listed.
 func (w *Worker) Uncount(c Session) {

@@ -14,3 +14,13 @@ func TestRestoreNeverReissuesAnID(t *testing.T) {
 		t.Errorf("got ID %d after %d", next, first)
 	}
 }
+
+func TestOrderOfIDsSurvivesTheWrapAround(t *testing.T) {
+	for _, last := range []uint32{0, minFirstID, maxID, maxID + 1, maxID + minFirstID, 1<<32 - 1} {
+		for _, step := range []int32{-1000, -1, 0, 1, 1000} {
+			if id := (last + uint32(step)) & maxID; IsIssuedAfter(id, last) != (step > 0) {
+				t.Errorf("IsIssuedAfter(%d, %d) = %t", id, last, step <= 0)
+			}
+		}
+	}
+}

@@ -253,7 +253,7 @@ func (w *Worker) sendBack(c Session) bool {
 // the newest means that a client that comes back to this gateway is chosen again, and older sessions are left alone.
 func SendBackNewest(ctx context.Context, workers []*Worker, n int, match func(Session) bool) error {
 	last := LastID()
-	rank := func(c Session) uint32 { return (last - c.entry().id) & (1<<31 - 1) } // IDs wrap around.
+	rank := func(c Session) uint32 { return (last - c.entry().id) & maxID } // IDs wrap around.
 	byLoop := make([][]uint32, len(workers))
 	err := WalkAll(ctx, workers, func(w *Worker, c Session) bool {
 		if canLeave(c) && c.Kind() != KindResumable && match(c) {

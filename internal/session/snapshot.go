@@ -217,17 +217,6 @@ func (w *Worker) SetUptime(d time.Duration) {
 	w.clock.isSet = false
 }
 
-// LastID returns the session ID that was issued most recently.
-func LastID() uint32 { return ids.Load() }
-
-// ReserveIDs skips the IDs up to last, which the old process has issued. It never rewinds the counter, because all
-// gateways of a process share it.
-func ReserveIDs(last uint32) {
-	for issued := ids.Load(); issued < last && !ids.CompareAndSwap(issued, last); {
-		issued = ids.Load()
-	}
-}
-
 // Evict begins to close a session that cannot survive a binary upgrade. It does nothing if c is already closing.
 func Evict(c Session) {
 	if c.entry().State == StateOpen {

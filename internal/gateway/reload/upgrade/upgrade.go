@@ -150,8 +150,7 @@ func (u *upgrader) prepareConnections(ctx context.Context) error {
 }
 
 // isUnchecked reports whether the session with that ID began after the first search for sessions that cannot be saved.
-// IDs wrap around.
-func (u *upgrader) isUnchecked(id uint32) bool { return int32(id-u.lastChecked) > 0 }
+func (u *upgrader) isUnchecked(id uint32) bool { return session.IsIssuedAfter(id, u.lastChecked) }
 
 // pauseRequests holds new requests back. It is the last step at which a shutdown cancels the upgrade, so that requests
 // in flight get the shutdown's longer timeout.
