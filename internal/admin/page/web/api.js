@@ -26,16 +26,34 @@ export function path(parts, params = {}) {
   return [parts].flat().map(encodeURIComponent).join('/') + (text && `?${text}`);
 }
 
-const UNREACHABLE = 'Check your network and that a member is running. The page reconnects automatically.';
+const TIMEOUT = 20_000; // ms; a member waits only a few seconds for the others
 
+/** @type {'password' | 'link' | 'none'} */
+let login = 'password';
+/** How an operator logs in at this address: with a password, with a link of `kzfast commandcenter`, or not at all. */
+export const loginMethod = () => login;
+
+/** The error for a console that does not respond, with what to do about it. */
+export const unreachable = () => new Problem(0, 'No connection to the cluster.', login === 'link'
+  ? 'If you use an SSH tunnel, check it. If the page does not come back, run “kzfast commandcenter” on a member’s host for a new link.'
+  : 'Check your network. If this member is down, open the console of another one, or run “kzfast commandcenter” on a member’s host.');
+
+/**
+ * Sends a request, and throws a Problem unless it succeeds.
+ * @param {string} where
+ * @param {RequestInit} options
+ */
 async function request(where, options) {
   let r;
   try {
-    r = await fetch(`api/v1/${where}`, { credentials: 'same-origin', cache: 'no-store', ...options });
+    const signal = AbortSignal.any([AbortSignal.timeout(TIMEOUT), options.signal].filter(Boolean));
+    r = await fetch(`api/v1/${where}`, { credentials: 'same-origin', cache: 'no-store', ...options, signal });
   } catch (e) {
     if (e.name === 'AbortError') throw e;
-    throw new Problem(0, 'The cluster is not responding.', UNREACHABLE);
+    if (!options.method || where === 'login') throw unreachable();
+    throw new Problem(0, 'No response from the cluster.', 'The change may or may not have been made. Check when the page has reconnected.');
   }
+  if (r.ok || r.status === 401) login = r.headers.get('Kz-Login') ?? 'password';
   if (r.ok) return r;
   const said = await r.json().catch(() => ({}));
   if (r.status === 401 && where !== 'login') signedOut();
@@ -48,9 +66,10 @@ async function request(where, options) {
 export const ask = async (where, signal) => (await request(where, { signal })).json();
 
 /** Changes something. The header shows that a page of the cluster asks, not a foreign one. */
-export async function change(method, where, body) {
+export async function change(method, where, body, signal) {
   const r = await request(where, {
     method,
+    signal,
     headers: { 'X-Requested-With': 'kzfast', 'Content-Type': 'application/json' },
     body: body === undefined ? undefined : JSON.stringify(body),
   });
@@ -65,6 +84,20 @@ export async function download(where, name) {
   setTimeout(() => URL.revokeObjectURL(link.href), 60_000);
 }
 
+let offline = false;
+/** @type {Set<() => void>} */
+const restarts = new Set();
+
+/**
+ * Stops all polling while the connection is lost, and loads every answer again when it is back.
+ * @param {boolean} now
+ */
+export function setOffline(now) {
+  if (now === offline) return;
+  offline = now;
+  for (const restart of restarts) restart();
+}
+
 /**
  * The answer of a path, asked for again every so many seconds while somebody looks. The
  * last answer stays until the next one is there, also when the cluster does not answer.
@@ -72,8 +105,17 @@ export async function download(where, name) {
 export function useAnswer(where, every = 0) {
   const [state, set] = useState({ data: null, error: null, from: null });
   const [again, setAgain] = useState(0);
+  const reload = () => setAgain((n) => n + 1);
+  useEffect(() => {
+    restarts.add(reload);
+    return () => restarts.delete(reload);
+  }, []);
   useEffect(() => {
     if (!where) return undefined;
+    if (offline) { // The answer to another path must not pass for this one.
+      set((s) => (s.data && s.from === where ? s : { data: null, error: new Problem(0, 'This view cannot be loaded without a connection.'), from: where }));
+      return undefined;
+    }
     const stop = new AbortController();
     let timer, first = true;
     const load = async () => {
@@ -92,5 +134,5 @@ export function useAnswer(where, every = 0) {
     load();
     return () => { stop.abort(); clearTimeout(timer); };
   }, [where, every, again]);
-  return { ...state, waiting: state.from !== where, reload: () => setAgain((n) => n + 1) };
+  return { ...state, waiting: state.from !== where, reload };
 }

@@ -1,11 +1,11 @@
 // The frame around all pages.
 
 import { html, render, useEffect, useRef, useState } from './html.js';
-import { clock, many } from './format.js';
-import { live, logout, nameOf, start, useLive } from './live.js';
+import { many } from './format.js';
+import { isConnected, isStale, live, logout, start, useLive } from './live.js';
 import { Trouble, alarmKey } from './parts.js';
-import { held } from './hold.js';
-import { Dialogs } from './dialog.js';
+import { Cut, Link } from './connection.js';
+import { Dialogs, act } from './dialog.js';
 import { help, useKeys } from './keys.js';
 import { Login } from './login.js';
 import { Search } from './search.js';
@@ -50,6 +50,8 @@ function App() {
 
 function Frame() {
   const route = useRoute(), main = useRef(), [menu, setMenu] = useState(false);
+  const stale = useLive(isStale);
+  useLive(isConnected); // Every page and dialog is drawn again when the connection comes or goes.
   const meets = useLive((l) => l.cluster.members.some((m) => m.meetingPlaces > 0));
   const pages = PAGES.filter(([x]) => meets || x !== 'tunnels');
   useKeys(pages);
@@ -77,7 +79,7 @@ function Frame() {
       <button type="button" class="link" onClick=${() => help(pages)}>Shortcuts <kbd>?</kbd></button>
       <${You} />
     </nav>
-    <main id="main" ref=${main} tabindex="-1" data-page=${id}><${Cut} /><${Page} key=${id} route=${route} /></main>
+    <main id="main" ref=${main} tabindex="-1" data-page=${id} data-stale=${stale || undefined}><${Cut} /><${Page} key=${id} route=${route} /></main>
     <${Dialogs} />
     <${Voice} page=${name} />`;
 }
@@ -85,22 +87,8 @@ function Frame() {
 const Icon = ({ d }) => html`<svg class="icon" viewBox="0 0 24 24" width="20" height="20" aria-hidden="true"><path d=${d} /></svg>`;
 
 function Badge() {
-  const n = useLive((l) => l.cluster.alarms.length);
+  const n = useLive((l) => (isConnected() ? l.cluster.alarms.length : 0));
   return n > 0 && html`<b class="badge"><span class="hidden">${many(n, 'alarm')}</span><span aria-hidden="true">${n}</span></b>`;
-}
-
-const answering = (l) => nameOf(l.cluster.members.find((m) => m.self) ?? { id: '' });
-
-// Link shows whether figures are live, and who tells them.
-function Link() {
-  const link = useLive((l) => l.link), member = useLive(answering), still = useLive(held);
-  const [tone, word] = still ? ['off', 'Paused'] : { open: ['good', 'Live'], cut: ['bad', 'Disconnected'] }[link] ?? ['off', 'Connecting'];
-  return html`<span id="link" class=${`live ${tone}`} data-test="link" data-state=${link} title=${still ? 'Updates pause while text is selected' : `Served by ${member}`}><i></i>${word}<small>${still ? 'text is selected' : member}</small></span>`;
-}
-
-function Cut() {
-  const cut = useLive((l) => l.link === 'cut' && l.heard);
-  return cut && html`<div class="trouble cut" role="status" data-test="cut"><strong>No connection to the cluster.</strong> <span>Last updated at ${clock(cut)}. The page reconnects automatically.</span></div>`;
 }
 
 const THEMES = { '': ['System', 'M12 3a9 9 0 1 0 0 18zM12 3a9 9 0 0 1 0 18'], light: ['Light', 'M12 16a4 4 0 1 0 0-8 4 4 0 0 0 0 8zM12 2v3M12 19v3M2 12h3M19 12h3M5 5l2 2M17 17l2 2M5 19l2-2M17 7l2-2'], dark: ['Dark', 'M20 14.5A8.5 8.5 0 0 1 9.5 4a8.5 8.5 0 1 0 10.5 10.5z'] };
@@ -119,7 +107,7 @@ function Theme() {
 function You({ top }) {
   const o = useLive((l) => l.operator);
   return o && html`<div class="you"><span data-test=${top && 'role'} title=${o.role === 'viewer' ? 'A viewer has read-only access' : 'An administrator has full access'}>${o.name}<small>${o.role}</small></span>
-    ${o.via === 'login' && html`<button type="button" class="quiet" data-test=${top && 'logout'} onClick=${logout}>Log out</button>`}</div>`;
+    ${o.via === 'login' && html`<button type="button" class="quiet" data-test=${top && 'logout'} onClick=${() => act(logout)}>Log out</button>`}</div>`;
 }
 
 // Voice tells screen readers of new alarms, and the browser's tab how many there are.
@@ -130,7 +118,8 @@ function Voice({ page }) {
     if (known.current && fresh.length) say(fresh.map((a) => `Alarm: ${a.text}`).join('. '));
     known.current = new Set(alarms.map(alarmKey));
   }, [alarms]);
-  useEffect(() => { document.title = `${alarms.length ? `(${alarms.length}) ` : ''}${page} – ${live.cluster.name || 'Command Center'}`; });
+  const mark = useLive((l) => l.link === 'cut') ? '(disconnected) ' : alarms.length ? `(${alarms.length}) ` : '';
+  useEffect(() => { document.title = `${mark}${page} – ${live.cluster.name || 'Command Center'}`; });
   return html`<div class="hidden" aria-live="assertive" data-test="voice">${said}</div>`;
 }
 

@@ -1,6 +1,7 @@
 // Questions before a change, and the sentence that says what it did.
 
 import { html, useEffect, useRef, useState } from './html.js';
+import { isConnected } from './live.js';
 import { Trouble } from './parts.js';
 
 let showDialog = () => {}, showNote = () => {};
@@ -48,6 +49,7 @@ function Dialog({ title, body: Body, button, danger, options: first, ready = () 
   const [options, set] = useState(first);
   const [busy, setBusy] = useState(false);
   const [error, setError] = useState(null);
+  const isBlocked = !only && !isConnected();
   useEffect(() => { box.current.showModal(); }, []);
   const go = async (e) => {
     e.preventDefault();
@@ -66,9 +68,10 @@ function Dialog({ title, body: Body, button, danger, options: first, ready = () 
         <h2 id="dialog-title">${title}</h2>
         <${Body} options=${options} set=${(o) => { setError(null); set({ ...options, ...o }); }} />
         <${Trouble} error=${error} />
+        ${isBlocked && html`<p class="trouble" role="alert" data-test="blocked"><strong>No connection to the cluster.</strong> This dialog may be out of date. You can confirm when the page has reconnected.</p>`}
         <div class="buttons">
           ${!only && html`<button type="button" class="quiet" data-test="cancel" autofocus=${danger} onClick=${() => box.current.close()}>Cancel</button>`}
-          <button type="submit" class=${danger ? 'danger' : ''} data-test="confirm" disabled=${busy || !ready(options)}>${busy ? 'Please wait…' : button}</button>
+          <button type="submit" class=${danger ? 'danger' : ''} data-test="confirm" disabled=${busy || isBlocked || !ready(options)}>${busy ? 'Please wait…' : button}</button>
         </div>
       </form>
     </dialog>`;

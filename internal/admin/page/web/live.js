@@ -1,7 +1,7 @@
 // What the cluster tells once a second, and whether it still does.
 
 import { useEffect, useState } from './html.js';
-import { Problem, ask, change, onSignedOut, path } from './api.js';
+import { Problem, ask, change, onSignedOut, path, setOffline, unreachable } from './api.js';
 import { held, onHold } from './hold.js';
 import { FIGURES, History, RANGES } from './history.js';
 
@@ -13,8 +13,8 @@ const SMOOTH = 3; // seconds that rates are the mean of
 export const live = {
   operator: undefined, // null: nobody has logged in
   link: 'connecting', // open, cut, paused
-  heard: 0, // when the cluster last said something
-  trouble: null,
+  updated: 0, // when the data that the pages show arrived
+  trouble: null, // why there is no connection
   cluster: null,
   now: new Map(), // by member: figures and rates
   history: new History(RANGES[1], Date.now()),
@@ -24,6 +24,8 @@ export const live = {
 
 const listeners = new Set();
 let stream = null, retry = null, tries = 0;
+let quietSince = 0; // when the stream was opened, or last had a message
+let isDiagnosing = false;
 const samples = new Map(); // by member: its last figures, to see how fast totals grow
 
 function tell() { for (const f of listeners) f(); }
@@ -46,16 +48,25 @@ export function useLive(pick) {
   return pick ? pick(live) : live;
 }
 
-export const mayChange = () => live.operator?.role === 'administrator';
+export const isConnected = () => live.link === 'open';
+/** Whether the pages show the past: there is no connection, or selected text has held back the updates. */
+export const isStale = () => !isConnected() || (held() && Date.now() - live.updated > PATIENCE);
+/** Whether the pages offer actions. */
+export const mayChange = () => isConnected() && live.operator?.role === 'administrator';
 
 // ---- who is looking
 
 onSignedOut(() => {
   if (live.operator === null) return;
-  live.operator = null;
-  close();
-  tell();
+  signOut();
 });
+
+function signOut() {
+  close();
+  Object.assign(live, { operator: null, link: 'connecting' });
+  setOffline(false);
+  tell();
+}
 
 export async function start() {
   try {
@@ -78,11 +89,14 @@ export async function login(user, password) {
   tell();
 }
 
+/** Ends the login. It throws unless a member has confirmed that, since the cookie is valid until then. */
 export async function logout() {
-  await change('POST', 'logout').catch(() => {});
-  close();
-  live.operator = null;
-  tell();
+  try {
+    await change('POST', 'logout', undefined, AbortSignal.timeout(2 * PATIENCE));
+  } catch (e) {
+    throw new Problem(e.status, 'The logout failed, so you may still be logged in.', 'Try again when the page has reconnected.');
+  }
+  signOut();
 }
 
 // ---- the stream
@@ -93,17 +107,18 @@ function open() {
   const s = stream = new EventSource('api/v1/stream');
   const on = (kind, take) => s.addEventListener(kind, (e) => {
     if (s !== stream) return;
-    live.heard = Date.now();
+    quietSince = Date.now();
     take(JSON.parse(e.data));
   });
   on('cluster', (c) => {
-    if (live.link !== 'open') back();
-    if (!held()) { takeCluster(c); tell(); }
+    if (!isConnected()) back();
+    if (!held()) takeCluster(c);
+    tell();
   });
   on('events', (list) => { live.events = merge(live.events, list); });
   on('refusals', (list) => { live.refusals = merge(live.refusals, list); });
   s.onerror = () => { if (s === stream) lost(); };
-  live.heard = Date.now();
+  quietSince = Date.now();
 }
 
 function close() {
@@ -115,6 +130,8 @@ function close() {
 // back fills what was missed while there was no connection.
 function back() {
   live.link = 'open';
+  live.trouble = null;
+  setOffline(false);
   tries = 0;
   samples.clear();
   show(live.history.range);
@@ -123,30 +140,43 @@ function back() {
   }
 }
 
-// lost opens the stream again. The browser would not do so after an answer that is an
-// error, and does not say which: the login may have ended.
+// lost opens the stream again, which the browser would not do after an error response.
 function lost() {
   close();
   live.link = 'cut';
+  live.trouble ??= unreachable();
+  setOffline(true);
   tell();
   const pause = Math.min(5000, 250 * 2 ** tries++) * (0.75 + Math.random() / 2);
-  retry = setTimeout(async () => {
-    if (tries > 1) await ask('me').catch(() => {});
-    if (live.operator) open();
+  retry = setTimeout(() => {
+    open();
+    diagnose();
   }, pause);
 }
 
-setInterval(() => { if (stream && Date.now() - live.heard > PATIENCE) lost(); }, 1000);
+// diagnose finds out why the stream fails, which EventSource does not say. The login may have ended, or no member runs.
+async function diagnose() {
+  if (isDiagnosing) return;
+  isDiagnosing = true;
+  const problem = await ask('me').then(() => null, (e) => e);
+  isDiagnosing = false;
+  if (live.link !== 'cut') return;
+  live.trouble = problem ?? new Problem(0, 'The member responds, but its updates do not arrive.');
+  tell();
+}
+
+setInterval(() => { if (stream && Date.now() - quietSince > PATIENCE) lost(); }, 1000);
 
 document.addEventListener('visibilitychange', () => {
   if (!live.operator) return;
   if (document.hidden) {
     close();
-    live.link = 'paused';
+    if (live.link !== 'cut') live.link = 'paused';
   } else {
     tries = 0;
     open();
   }
+  tell();
 });
 
 // ---- figures
@@ -162,6 +192,7 @@ function takeCluster(c) {
   c.alarms = together(c.alarms ?? [], new Set(c.members.map((m) => m.id)));
   live.now = new Map(c.members.map((m) => [m.id, present(m, c.at)]));
   live.cluster = c;
+  live.updated = Date.now();
   for (const m of c.members) colourOf(m.id); // in the order of their names
   live.history.add(Date.now(), live.now);
 }

@@ -2,9 +2,21 @@
 
 import { html, useEffect, useState } from './html.js';
 import { Trouble } from './parts.js';
+import { loginMethod } from './api.js';
 import { login } from './live.js';
 
+/** The password form, or the command to run where no password is accepted. */
 export function Login() {
+  if (loginMethod() === 'password') return html`<${PasswordForm} />`;
+  return html`
+    <main class="login"><section data-test="logged-out">
+      <img src="icon.svg" width="48" height="48" alt="" /><h1>Command Center</h1>
+      <p>You are not logged in. For a login link, run <code>kzfast commandcenter</code> on a member’s host.</p>
+      ${loginMethod() === 'none' && html`<p>To log in here with a password, set a realm in <code>kz:admin.realm</code>.</p>`}
+    </section></main>`;
+}
+
+function PasswordForm() {
   const [error, setError] = useState(null), [busy, setBusy] = useState(false), [wait, setWait] = useState(0);
   useEffect(() => {
     if (!wait) return undefined;

@@ -2,7 +2,7 @@
 
 import { html, useState } from './html.js';
 import { ago, clock, exactly, span } from './format.js';
-import { colourOf, memberOf, nameOf } from './live.js';
+import { colourOf, isConnected, live, memberOf, nameOf } from './live.js';
 import { to } from './route.js';
 
 /** The head of a page: its name, what it is about, and what can be done. */
@@ -27,9 +27,13 @@ const TONES = {
 };
 const WORDS = { ejected: 'no connection', info: 'note' };
 
-/** A state as a word; its colour is never the only sign. */
-export const State = ({ of, count = 0, title }) => html`
-  <span class=${`state ${TONES[of] ?? 'off'}`} title=${title}>${count > 0 && html`<b>${count}</b> `}${WORDS[of] ?? of}</span>`;
+const SEVERITIES = ['info', 'warning', 'critical']; // of what has happened, so they do not go out of date
+
+/** A state as a word; its colour is never the only sign. Without a connection, every state is unknown. */
+export function State({ of, count = 0, title }) {
+  if (!isConnected() && !SEVERITIES.includes(of)) [of, title] = ['unknown', `At ${clock(live.updated)} it was: ${WORDS[of] ?? of}`];
+  return html`<span class=${`state ${TONES[of] ?? 'off'}`} title=${title}>${count > 0 && html`<b>${count}</b> `}${WORDS[of] ?? of}</span>`;
+}
 
 export const Dot = ({ member }) => html`<i class="dot" style=${{ '--c': colourOf(member) }} aria-hidden="true"></i>`;
 
@@ -41,16 +45,18 @@ export function Member({ id, plain }) {
   return plain || !m ? html`<span class="member" title=${id}>${inside}</span>` : html`<a class="member" title=${m.id} href=${to(['members', m.id])}>${inside}</a>`;
 }
 
-/** How long ago something was; the exact time is the title. */
+/** How long ago something was; the exact time is the title. Without words it is a duration, which stops at the last update. */
 export const Ago = ({ at, words = ' ago' }) => {
-  const s = ago(at);
-  return s === null ? '–' : html`<time title=${exactly(at)}>${span(s)}${words}</time>`;
+  const s = ago(at), unseen = words || isConnected() ? 0 : (Date.now() - live.updated) / 1000;
+  return s === null ? '–' : html`<time title=${exactly(at)}>${span(s - unseen)}${words}</time>`;
 };
 /** For how long something has been so; nothing when that is not known. */
-export const For = ({ since }) => ago(since) !== null && html`for <${Ago} at=${since} words="" />`;
+export const For = ({ since }) => isConnected() && ago(since) !== null && html`for <${Ago} at=${since} words="" />`;
 export const At = ({ at }) => html`<time title=${exactly(at)}>${clock(at)}</time>`;
 
-export const Empty = ({ children, good }) => html`<p class=${`empty ${good ? 'good' : ''}`}>${children}</p>`;
+export const Empty = ({ children, good }) => (isConnected()
+  ? html`<p class=${`empty ${good ? 'good' : ''}`}>${children}</p>`
+  : html`<p class="empty">At the last update: ${children}</p>`);
 
 /** What went wrong and what to do; nothing when all is well. */
 export const Trouble = ({ error }) => error && html`
@@ -63,7 +69,7 @@ export const Missing = ({ of }) => of?.length > 0 && html`
 /** The frame of an answer: waiting, trouble, or what came. */
 export function Answer({ of, children }) {
   if (!of.data) return of.error ? html`<${Trouble} error=${of.error} />` : html`<div class="waiting" role="status"><span class="hidden">Loading</span></div>`;
-  return html`<${Trouble} error=${of.error} /><${Missing} of=${of.data.missing} />${children(of.data)}`;
+  return html`<${Trouble} error=${of.error} />${of.error && html`<p class="outdated">The data below is from ${clock(of.at)}.</p>`}<${Missing} of=${of.data.missing} />${children(of.data)}`;
 }
 
 export const Find = ({ value, onFind, label = 'Search', test }) => html`

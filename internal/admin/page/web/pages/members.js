@@ -6,7 +6,7 @@ import { path, useAnswer } from '../api.js';
 import { Chart, Range } from '../chart.js';
 import { Steering } from '../steering.js';
 import { ago, byteRate, bytes, clock, count, delay, exactly, percent, rate, span, success } from '../format.js';
-import { colourOf, conditionOf, live, mayChange, memberOf, nameOf, stateOf, useLive } from '../live.js';
+import { colourOf, conditionOf, isConnected, live, mayChange, memberOf, nameOf, stateOf, useLive } from '../live.js';
 import { to } from '../route.js';
 
 export const Members = ({ route }) => (route.name ? html`<${Detail} id=${route.name} />` : html`<${All} />`);
@@ -35,6 +35,7 @@ const gone = (m) => ['failed', 'left'].includes(m.state);
 const answering = () => nameOf(live.cluster.members.find((m) => m.self) ?? { id: 'this member' });
 
 function link(m) {
+  if (!isConnected()) return '–';
   if (m.self) return html`<small>serves this page</small>`;
   if (gone(m)) return '–';
   return m.linked ? `${m.rtt ? delay(m.rtt) : 'connected'}` : html`<${State} of="ejected" />`;
@@ -50,7 +51,7 @@ function Detail({ id }) {
   const two = (a, b) => [{ name: 'in', member: m.id, dash: [5, 4], values: history.line(a, m.id) }, { name: 'out', member: m.id, values: history.line(b, m.id) }];
   const line = (figure) => [{ name: nameOf(m), member: m.id, values: history.line(figure, m.id) }];
   return html`
-    <${Head} title=${html`<${Member} id=${m.id} plain /> <${State} of=${stateOf(m)} />`} test="member-name" note=${html`${m.id} · ${m.state} <${For} since=${m.since} />`}>
+    <${Head} title=${html`<${Member} id=${m.id} plain /> <${State} of=${stateOf(m)} />`} test="member-name" note=${html`${m.id}${isConnected() && html` · ${m.state} <${For} since=${m.since} />`}`}>
       ${!gone(m) && html`<a class="button quiet" href=${to('sessions', { filter: `member=${m.id}` })}>Sessions</a>`}
       <${Steering} of=${m} all />
     <//>

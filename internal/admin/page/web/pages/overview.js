@@ -3,8 +3,8 @@
 import { Fragment, html } from '../html.js';
 import { Alarm, Card, Dot, Empty, Events, For, Share, State, alarmKey, sentence } from '../parts.js';
 import { Chart, Range, Spark } from '../chart.js';
-import { byteRate, bytes, count, delay, list, many, percent, rate } from '../format.js';
-import { colourOf, live, nameOf, stateOf, total, useLive, worst } from '../live.js';
+import { byteRate, bytes, clock, count, delay, list, many, percent, rate } from '../format.js';
+import { colourOf, isConnected, live, nameOf, stateOf, total, useLive, worst } from '../live.js';
 import { to } from '../route.js';
 
 const ORDER = ['up', 'full', 'starting', 'draining', 'stopping', 'failed', 'left'];
@@ -14,7 +14,7 @@ const MOST = 3; // alarms that leave room for the figures
 export function Overview() {
   const { cluster, events } = useLive();
   return html`
-    <${Banner} cluster=${cluster} />
+    ${isConnected() ? html`<${Banner} cluster=${cluster} />` : html`<${Unknown} />`}
     ${cluster.alarms.length > 0 && html`
       <ul class="alarms" aria-label="Alarms" data-test="alarms">${cluster.alarms.slice(0, MOST).map((a) => html`<${Alarm} key=${alarmKey(a)} of=${a} />`)}
         ${cluster.alarms.length > MOST && html`<li><a href="#/events">${many(cluster.alarms.length - MOST, 'more alarm')}</a></li>`}</ul>`}
@@ -34,6 +34,12 @@ export function Overview() {
       ${events.length ? html`<${Events} of=${events.slice(0, 8)} />` : html`<${Empty}>No events since the members started.<//>`}
     <//>`;
 }
+
+const Unknown = () => html`
+  <header class="banner off">
+    <svg class="icon" viewBox="0 0 24 24" aria-hidden="true"><path d="M8.5 9a3.5 3.5 0 1 1 5.5 2.9c-1.2.8-2 1.2-2 2.6M12 18h.01" /></svg>
+    <div><h1><span id="sentence" data-test="sentence">The state of the cluster is unknown</span></h1><p>The figures below are from ${clock(live.updated)}.</p></div>
+  </header>`;
 
 function Banner({ cluster: c }) {
   const bad = c.alarms.some((a) => a.severity === 'critical') || c.states?.failed > 0;
@@ -70,7 +76,7 @@ function Figures() {
     <a class="figure" href=${href} data-test=${`figure-${name.split(' ')[0].toLowerCase()}`}>
       <h2>${name}</h2><p class="value">${value}</p><p class="about">${note}</p><${Spark} values=${values} colour=${colour} /></a>`;
   return html`<section class="figures" aria-label="The cluster now">
-    ${figure('Sessions and requests', '#/sessions', count(total('sessions')), 'open now', history.sum(['sessions'], ids))}
+    ${figure('Sessions and requests', '#/sessions', count(total('sessions')), isConnected() ? 'open now' : 'open at the last update', history.sum(['sessions'], ids))}
     ${figure('New sessions', '#/sessions?sort=-opened', rate(total('newSessions')), 'per second', history.sum(['newSessions'], ids))}
     ${figure('Requests', '#/services', rate(total('requests')), 'per second', history.sum(['requests'], ids))}
     ${figure('5xx responses', '#/services', rate(total('serverErrors')), 'per second', history.sum(['serverErrors'], ids), 'var(--bad)')}

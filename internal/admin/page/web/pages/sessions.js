@@ -59,7 +59,7 @@ export function Sessions({ route }) {
           ${page.next && html`<button type="button" class="quiet" data-test="next" onClick=${() => { setSteps(steps + 1); show({ cursor: page.next }); }}>Next ${ROWS}</button>`}
         </nav>`}<//>
     <//>
-    ${chosen.size > 0 && html`<div class="chosenbar" role="region" aria-label="Selected sessions">
+    ${change && chosen.size > 0 && html`<div class="chosenbar" role="region" aria-label="Selected sessions">
       <b>${many(chosen.size, 'session')} selected</b>
       <button type="button" class="quiet" onClick=${() => choose(new Map())}>Clear</button>
       <button type="button" class="danger" data-test="close-chosen" onClick=${() => closeChosen([...chosen.values()], () => { choose(new Map()); answer.reload(); })}>Close them</button></div>`}`;
