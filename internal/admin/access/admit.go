@@ -34,6 +34,7 @@ func entryIn(ctx context.Context) entry {
 func (l *listener) admit(folder string, next http.Handler) http.Handler {
 	return http.HandlerFunc(func(rw http.ResponseWriter, r *http.Request) {
 		e := entry{at: l, folder: folder}
+		l.announceLogin(rw)
 		o, err := l.identify(r, &e)
 		op := "read"
 		if changes(r) {
@@ -66,11 +67,21 @@ func (l *listener) admit(folder string, next http.Handler) http.Handler {
 			defer cancel()
 			l.renew(w, r, e)
 			if l.kind == invitedListener {
-				l.browsers.used()
+				l.browsers.closeAfter(invitedTime)
 			}
 		}
 		next.ServeHTTP(w, r.WithContext(ctx))
 	})
+}
+
+// announceLogin tells the page when a password form would be of no use here.
+func (l *listener) announceLogin(rw http.ResponseWriter) {
+	switch {
+	case l.kind == invitedListener:
+		rw.Header().Set("Kz-Login", "link")
+	case l.kind != socketListener && l.c.rules.Load().users == nil:
+		rw.Header().Set("Kz-Login", "none")
+	}
 }
 
 // changes reports whether a request may change something.
@@ -89,7 +100,11 @@ func kindOf(o api.Operator) string {
 func (l *listener) identify(r *http.Request, e *entry) (o api.Operator, err error) {
 	if l.kind == socketListener {
 		name, _ := r.Context().Value(peerKey{}).(string)
-		return api.Operator{Name: cmp.Or(name, "local"), Role: api.Administrator, Via: "socket"}, nil
+		o = api.Operator{Name: cmp.Or(name, "local"), Role: api.Administrator, Via: "socket"}
+		if r.Header.Get(browserHeader) != "" {
+			o = l.c.asBrowser(o, r)
+		}
+		return o, nil
 	}
 	defer func() { o.From = r.RemoteAddr }()
 	if header := r.Header.Get("Authorization"); header != "" {

@@ -30,6 +30,8 @@ type browserListener struct {
 	c   *Control
 	ctx context.Context // ends with the gateway
 
+	onLink func(r *http.Request, accepted bool) // called when a browser opens a link; may be nil
+
 	mu      sync.Mutex
 	invited map[[sha256.Size]byte]invitation // by the hash of the token
 	address string                           // "" while it is closed
@@ -57,7 +59,7 @@ func newBrowserListener(ctx context.Context, c *Control) *browserListener {
 // in a browser.
 func (c *Control) Invite(r *http.Request) (any, error) {
 	l := entryIn(r.Context()).at
-	if l == nil || l.kind != socketListener {
+	if l == nil || Operator(r.Context()).Via != "socket" {
 		return nil, &api.Problem{Status: http.StatusForbidden, Title: "invitations are only issued over the Unix socket", Detail: "run kzfast commandcenter on the gateway's machine"}
 	}
 	var whom struct {
@@ -122,12 +124,12 @@ func (b *browserListener) close() {
 	}
 }
 
-// used keeps the address open for as long as the login that has just been used.
-func (b *browserListener) used() {
+// closeAfter closes the address in d, unless it is called again before.
+func (b *browserListener) closeAfter(d time.Duration) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if b.address != "" {
-		b.idle.Reset(invitedTime)
+		b.idle.Reset(d)
 	}
 }
 
@@ -147,6 +149,9 @@ func (b *browserListener) redeem(token string, caller func() string, now time.Ti
 	return i.operator, ok && now.Before(i.until)
 }
 
+// linkRefusal is the reason in the audit log.
+const linkRefusal = "invitation already used, expired, or for another user"
+
 // welcome takes the invitation of a browser, and sends it on to the address without it.
 func (l *listener) welcome(rw http.ResponseWriter, r *http.Request, folder string) {
 	rw.Header().Set("Cache-Control", "no-store")
@@ -154,8 +159,11 @@ func (l *listener) welcome(rw http.ResponseWriter, r *http.Request, folder strin
 		return
 	}
 	o, ok := l.browsers.redeem(r.URL.Query().Get("token"), func() string { return caller(r) }, time.Now())
+	if l.browsers.onLink != nil {
+		l.browsers.onLink(r, ok)
+	}
 	if !ok {
-		l.c.o.Audit.Denied("", r.RemoteAddr, "invitation already used, expired, or for another user")
+		l.c.o.Audit.Denied("", r.RemoteAddr, linkRefusal)
 		http.Error(rw, "This link has been used, is older than a minute, or works only for the user who ran kzfast commandcenter.\n"+
 			"Run the command again; with --print the link works in any browser.", http.StatusForbidden)
 		return

@@ -133,15 +133,21 @@ func (l *listener) center(folder string) http.Handler {
 	}))
 }
 
+// securityHeaders are in every response.
+var securityHeaders = map[string]string{
+	"Content-Security-Policy":      "default-src 'self'; base-uri 'none'; form-action 'self'; frame-ancestors 'none'; object-src 'none'",
+	"X-Content-Type-Options":       "nosniff",
+	"Referrer-Policy":              "no-referrer",
+	"Cross-Origin-Resource-Policy": "same-origin",
+	"Cross-Origin-Opener-Policy":   "same-origin",
+}
+
 // ServeHTTP implements [http.Handler].
 func (l *listener) ServeHTTP(rw http.ResponseWriter, r *http.Request) {
 	awaitBody(rw, r)
-	h := rw.Header()
-	h.Set("Content-Security-Policy", "default-src 'self'; base-uri 'none'; form-action 'self'; frame-ancestors 'none'; object-src 'none'")
-	h.Set("X-Content-Type-Options", "nosniff")
-	h.Set("Referrer-Policy", "no-referrer")
-	h.Set("Cross-Origin-Resource-Policy", "same-origin")
-	h.Set("Cross-Origin-Opener-Policy", "same-origin")
+	for name, value := range securityHeaders {
+		rw.Header().Set(name, value)
+	}
 	if !l.knows(r.Host) {
 		host := record.Excerpt(r.Host)
 		l.c.o.Audit.Denied("", r.RemoteAddr, "unknown host "+host)

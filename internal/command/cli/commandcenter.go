@@ -6,6 +6,7 @@ import (
 	"os"
 	"os/exec"
 	"runtime"
+	"slices"
 
 	"github.com/spf13/cobra"
 
@@ -13,21 +14,28 @@ import (
 )
 
 func newCommandCenter(o Options) *cobra.Command {
-	var closed bool
+	var closed, serve bool
 	c := command(o, &cobra.Command{
 		Use:   "commandcenter",
 		Short: "Open the Command Center (web dashboard)",
 		Long: `Print a local login link for the Command Center, and open it if there is a desktop.
-The link needs no password, works once and expires after a minute.`,
+The link needs no password, works once and expires after a minute.
+
+The command returns at once. A background process serves the page through any member
+of the cluster on this host, so the page survives a member's failure or restart.
+That process exits 5 minutes after a logout or an unused link, or half an hour after
+the page was last visible.`,
 		Args: cobra.NoArgs,
 	}, func(t *talk, _ []string) error {
+		if serve {
+			return serveConsole(t, !closed)
+		}
 		program := browser()
 		if closed || !terminal(t.out) || os.Getenv("SSH_CONNECTION") != "" {
 			program = ""
 		}
-		var invited api.Invitation
-		// Every user of the machine sees the arguments of a program.
-		if err := t.send(http.MethodPost, "token", nil, map[string]bool{"own": program != ""}, &invited); err != nil {
+		invited, err := newLink(t, program != "") // Every user of the machine sees the arguments of a program.
+		if err != nil {
 			return err
 		}
 		u, err := url.Parse(invited.URL)
@@ -50,8 +58,32 @@ The link needs no password, works once and expires after a minute.`,
 		return nil
 	})
 	c.Flags().BoolVar(&closed, "print", false, "print the link without opening it")
+	c.Flags().BoolVar(&serve, "serve", false, "be the background process")
+	_ = c.Flags().MarkHidden("serve")
 	return c.Command
 }
+
+// newLink returns a link that a background process serves, or else one that the member serves itself. If own is set,
+// the link works only for processes of this user.
+func newLink(t *talk, own bool) (l link, err error) {
+	if t.socket != "" {
+		self, err := get[api.Cluster](t.gateway, "cluster", url.Values{"member": {"self"}})
+		if err != nil {
+			return l, err
+		}
+		if !slices.ContainsFunc(self.Members, isInit) {
+			if l, err = startConsole(t.socket, own); err == nil {
+				return l, nil
+			}
+			t.note("this link works only until the member stops: %s", clean(err.Error()))
+		}
+	}
+	err = t.send(http.MethodPost, "token", nil, map[string]bool{"own": own}, &l.Invitation)
+	return l, err
+}
+
+// isInit reports whether m is the first process of a container, which no other process there can outlive.
+func isInit(m api.Member) bool { return m.Process != nil && m.Process.PID == 1 }
 
 // browser is the program that opens an address on the desktop; "" without a desktop.
 func browser() string {

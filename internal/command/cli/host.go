@@ -23,3 +23,6 @@ func gone(pid int) bool { return errors.Is(syscall.Kill(pid, 0), syscall.ESRCH) 
 
 // terminate asks a process of this machine to shut down gracefully.
 func terminate(pid int) error { return syscall.Kill(pid, syscall.SIGTERM) }
+
+// detached makes a child process independent of this one's terminal and process group.
+func detached() *syscall.SysProcAttr { return &syscall.SysProcAttr{Setsid: true} }

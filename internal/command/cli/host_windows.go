@@ -3,6 +3,7 @@ package cli
 import (
 	"errors"
 	"io/fs"
+	"syscall"
 )
 
 const noGateway = "gateways do not run on Windows: connect to another machine with --url https://HOST:PORT --token-file FILE"
@@ -16,3 +17,5 @@ func ownerOf(fs.FileInfo) owner { return owner{-1, -1} }
 func gone(int) bool { return true }
 
 func terminate(int) error { return errors.ErrUnsupported }
+
+func detached() *syscall.SysProcAttr { return nil }
