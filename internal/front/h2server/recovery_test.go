@@ -11,8 +11,7 @@ import (
 	"github.com/kzfast/kzfast/internal/testutil/testkit"
 )
 
-// All calls share one connection, as those of a gRPC client or of a load balancer do. e2e/compatibility also runs this file
-// in release 1.5.0.
+// All calls share one connection, as those of a gRPC client or of a load balancer do.
 //
 //ci:sequential
 func TestRecoveryOfAConnection(t *testing.T) {
