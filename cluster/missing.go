@@ -38,10 +38,11 @@ func (h *healer) isAlias(a netip.AddrPort) bool {
 
 // A JoinState holds the results of the attempts to join the cluster at one address.
 type JoinState struct {
-	Met       bool // a member has been at the address at some time
-	OtherKey  bool // the latest attempt has failed because of the cluster key
-	OtherName bool // the latest attempt has failed because of the cluster name, or the allow list of release 1.9.0
-	Unlisted  bool // the latest attempt has failed because the other member does not list this one
+	Met        bool // a member has been at the address at some time
+	OtherKey   bool // the latest attempt has failed because of the cluster key
+	OtherName  bool // the latest attempt has failed because of the cluster name, or the allow list of release 1.9.0
+	Unlisted   bool // the latest attempt has failed because the other member does not list this one
+	NoListener bool // the latest attempt has failed because the connection was refused
 }
 
 // JoinState returns the results of the attempts to join at a.
@@ -51,7 +52,7 @@ func (c *Cluster) JoinState(a netip.AddrPort) JoinState {
 	defer c.heal.mu.Unlock()
 	if k := c.heal.known[a]; k != nil {
 		s.Met, s.OtherKey, s.OtherName = s.Met || k.member || !k.met.IsZero(), k.latest == otherKey, k.latest == otherCluster
-		s.Unlisted = k.latest == unlisted
+		s.Unlisted, s.NoListener = k.latest == unlisted, k.latest == noListener
 	}
 	return s
 }
@@ -82,6 +83,13 @@ func (c *Cluster) IsRefusedBy(hostPort string) bool {
 		state := c.JoinState(a)
 		return state.OtherKey || state.OtherName
 	})
+}
+
+// IsVacant reports whether nothing listens at any address of hostPort, one of [Options].Seeds, at which no member is
+// online: each has refused the latest connection. It is false for a seed that has not resolved, or does not respond.
+func (c *Cluster) IsVacant(hostPort string) bool {
+	addrs := c.addrsOfSeed(hostPort)
+	return len(addrs) > 0 && !slices.ContainsFunc(c.Missing(addrs), func(a netip.AddrPort) bool { return !c.JoinState(a).NoListener })
 }
 
 func (c *Cluster) addrsOfSeed(hostPort string) []netip.AddrPort {

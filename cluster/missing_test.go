@@ -47,3 +47,22 @@ func TestMissingCountsHostsOnce(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyASeedThatRefusesConnectionsIsVacant(t *testing.T) {
+	o := Options{Name: "c", Bind: netip.MustParseAddrPort("127.0.0.1:1")}
+	if _, err := o.complete(); err != nil {
+		t.Fatal(err)
+	}
+	c := newCluster(o, nil)
+	c.members.Store(&[]Member{c.self})
+	const seed = "127.0.0.1:2"
+	if c.IsVacant(seed) || c.IsVacant("unresolved.test:2") {
+		t.Error("a seed is vacant before it has been tried")
+	}
+	for _, end := range []result{noListener, noAnswer, otherKey, otherCluster, unlisted, otherFault, noListener} {
+		c.heal.ended(c.heal.candidate(netip.MustParseAddrPort(seed)), end)
+		if got, want := c.IsVacant(seed), end == noListener; got != want {
+			t.Errorf("after %q: vacant is %t, want %t", end, got, want)
+		}
+	}
+}

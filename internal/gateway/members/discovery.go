@@ -63,6 +63,8 @@ func (m Discovery) diagnoseSeed(u conf.URI, a netip.AddrPort) api.Finding {
 	c, err := net.DialTimeout("tcp", a.String(), probeTimeout)
 	_, literal := u.Addr()
 	switch refused := errors.Is(err, syscall.ECONNREFUSED); {
+	case refused && isLoopbackSeed(u) && !m.Joined.JoinState(a).Met:
+		return report.Finding(api.Info, "start the member there when you need it", "no gateway listens at %s, a spare address on this host", u)
 	case refused && !literal && !m.Joined.JoinState(a).Met:
 		return report.Finding(api.Critical, "if the member runs, run 'kzfast doctor' on its host; otherwise start the member there, or remove it from <connect>",
 			"no gateway listens at %s: it is stopped, or its name resolves to loopback on its own host", u)
@@ -88,11 +90,19 @@ func (m Discovery) diagnoseSeed(u conf.URI, a netip.AddrPort) api.Finding {
 	return report.Finding(api.Critical, "check that a member of this cluster listens there, and read its log", "a process listens at %s but does not join", u)
 }
 
+// isLoopbackSeed reports whether u is written as a loopback address or as localhost. Any other name may be meant for
+// another host, even if it resolves to loopback here.
+func isLoopbackSeed(u conf.URI) bool {
+	a, _ := u.Addr()
+	return a.IsLoopback() || u.Host == "localhost"
+}
+
 // unmetSeeds returns an alarm for each member that <connect> names and that has never been online. The alarm is a
-// warning only if a gateway runs there, because a configuration may list standby hosts.
+// warning only if a gateway runs there, because a configuration may list standby hosts. A loopback seed at which
+// nothing listens raises none: no network can hide a member there, so it has merely not been started.
 func (m Discovery) unmetSeeds() (list []api.Trouble) {
 	for _, u := range m.seedsToFind() {
-		if !m.Joined.HasNeverMet(u.Authority()) {
+		if !m.Joined.HasNeverMet(u.Authority()) || isLoopbackSeed(u) && m.Joined.IsVacant(u.Authority()) {
 			continue
 		}
 		severity := api.Info

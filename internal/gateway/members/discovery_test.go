@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/kzfast/kzfast/cluster/multicast"
+	"github.com/kzfast/kzfast/conf"
 )
 
 func TestMulticastDiagnosis(t *testing.T) {
@@ -31,6 +32,18 @@ func TestMulticastDiagnosis(t *testing.T) {
 	} {
 		if got := fmt.Sprint(facts.findings()); !strings.Contains(got, want) {
 			t.Errorf("got %s, want %q", got, want)
+		}
+	}
+}
+
+func TestOnlySeedsThatAreWrittenAsLoopbackMayBeSpare(t *testing.T) {
+	for host, want := range map[string]bool{
+		"127.0.0.1": true, "127.0.0.5": true, "[::1]": true, "localhost": true,
+		"10.0.0.2": false, "[fd00::2]": false, "gw2.example.com": false, "localhost.example.com": false,
+	} {
+		u, err := conf.ParseURI("tcp://" + host + ":5942")
+		if got := isLoopbackSeed(u); err != nil || got != want {
+			t.Errorf("%s: got %t, %v; want %t", host, got, err, want)
 		}
 	}
 }
