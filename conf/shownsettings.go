@@ -66,6 +66,9 @@ func (l *loader) settings() (list []Setting) {
 	list = slices.Grow(list, len(l.leaves))
 	for _, v := range l.leaves {
 		s := Setting{Path: v.path, Value: secrets.Hide(v.text), Line: v.pos.Line, File: v.pos.File}
+		if value, ok := l.overridingValue(v, hidden); ok {
+			s.Value = value
+		}
 		if l.isSecret(v, hidden) {
 			s.Value = secrets.Hidden
 			// kz:client.credentials has only names. It stays hidden, since members compare settings with those of 1.9.0.
@@ -86,6 +89,20 @@ func (l *loader) settings() (list []Setting) {
 		list = append(list, s)
 	}
 	return list
+}
+
+// overridingValue returns the value in effect, without secrets, if v is the value of a property that -D overrides, or
+// that is empty and thus comes from the environment.
+func (l *loader) overridingValue(v leaf, hidden map[string]bool) (value string, ok bool) {
+	if v.tag() != "value" || !strings.HasPrefix(v.path, "properties/") {
+		return "", false
+	}
+	name := unwrap(rawText(v.parent.one("name")))
+	define := l.params.defines[name]
+	if slices.ContainsFunc(references(define), func(part string) bool { return hidden[part] || secretName.MatchString(part) }) {
+		return secrets.Hidden, true
+	}
+	return secrets.Hide(l.cfg.Properties[name]), define != "" || l.params.imported[name]
 }
 
 var secretName = regexp.MustCompile(`(?i)passw|passphrase|pwd|secret|credential|token|private|(api|access).?key|` + ClusterKeyVariable)

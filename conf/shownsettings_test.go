@@ -5,6 +5,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/kzfast/kzfast/internal/util/secrets"
 )
 
 // settingsFile is a member whose host name and LDAP password are given.
@@ -121,6 +123,32 @@ func TestPasswordsOfUserFile(t *testing.T) {
 		}
 		if got := cfg.Realms[0].Modules[0].Users.ByName["joe"].Password; got != c.password {
 			t.Errorf("%q is the password %q, want %q", written, got, c.password)
+		}
+	}
+}
+
+func TestSettingsShowThePropertiesInEffect(t *testing.T) {
+	t.Setenv("from_environment", "e")
+	properties := map[string][2]string{ // the value in the file, and the one that is shown
+		"n": {"1", "2"}, "derived": {"${n}0", "20"}, "kept": {"k", "k"}, "opts": {"1", "o"}, "from_environment": {"", "e"},
+		"db.password": {"old", secrets.Hidden}, "alias": {"plain", secrets.Hidden},
+	}
+	var file strings.Builder
+	for name, values := range properties {
+		file.WriteString("<property><name>" + name + "</name><value>" + values[0] + "</value></property>")
+	}
+	o := Options{GatewayOpts: "-Dopts=o", Define: map[string]string{"n": "2", "db.password": "geheim", "alias": "${db.password}"}}
+	cfg, faults := Parse("member.xml", []byte("<gateway-config><properties>"+file.String()+"</properties></gateway-config>"), o)
+	if cfg == nil {
+		t.Fatal(faults)
+	}
+	got := make(map[string]string)
+	for _, s := range cfg.Settings {
+		got[s.Path] = s.Value
+	}
+	for name, values := range properties {
+		if value := got["properties/property "+name+"/value"]; value != values[1] {
+			t.Errorf("%s is shown as %q, want %q", name, value, values[1])
 		}
 	}
 }
