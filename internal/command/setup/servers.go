@@ -43,7 +43,29 @@ func (p *Plan) Behind(answer string) error {
 	if paths != nil {
 		return fmt.Errorf("%s has no backend; write %[1]s=http://localhost:3000", paths[0])
 	}
+	if err := checkCatchAll(answer); err != nil {
+		return err
+	}
 	return p.setRoutes(routes)
+}
+
+// checkCatchAll rejects /api=A,B if B could share the path with A. It reads like two servers for /api, but B would get
+// all other paths. After a space, which also joins the values of a repeated flag, B clearly stands by itself.
+func checkCatchAll(answer string) error {
+	for word := range strings.FieldsSeq(strings.ReplaceAll(answer, ", ", ",")) {
+		list := splitServers(word)
+		for i, second := range list[1:] {
+			path, first, hasPath := strings.Cut(list[i], "=")
+			if !hasPath || path == "/" || !strings.HasPrefix(path, "/") || strings.HasPrefix(second, "/") {
+				continue
+			}
+			routes, _ := addServer(nil, path, first) // The caller has parsed it.
+			if _, err := addServer(routes, path, second); err == nil {
+				return fmt.Errorf("%s=%s,%s is ambiguous; write %[1]s=%[3]s to share %[1]s between both servers, or /=%[3]s to send all other paths there", path, first, second)
+			}
+		}
+	}
+	return nil
 }
 
 // addServer adds a server to the route of a path, which it creates if necessary.

@@ -104,3 +104,29 @@ func TestFirstExamplesOfTheGuidesSuitAnOrdinaryApp(t *testing.T) {
 		}
 	}
 }
+
+func TestServerAfterAPathIsNotSilentlyTheCatchAll(t *testing.T) {
+	for _, behind := range []string{"/api=http://a:1,http://b:1", "/api=http://a:1, http://b:1", "/ws,/api=http://a:1,http://b:1", "http://c:1,/api=http://a:1,http://b:1"} {
+		if err := new(Plan).Behind(behind); err == nil || !strings.Contains(err.Error(), "write /api=http://b:1 to share") || !strings.Contains(err.Error(), "/=http://b:1") {
+			t.Errorf("%s: got %v, want both remedies", behind, err)
+		}
+	}
+	for behind, want := range map[string]string{
+		"/api=http://a:1,/api=http://b:1": "/api [http://a:1/api http://b:1/api];",
+		"/api=http://a:1,/=http://b:1":    "/api [http://a:1/api]; [http://b:1/];",
+		"/api=http://a:1 http://b:1":      "/api [http://a:1/api]; [http://b:1/];", // a repeated flag
+		"http://b:1,/api=http://a:1":      " [http://b:1/];/api [http://a:1/api];",
+		"/ws=ws://a:1,http://b:1":         "/ws [ws://a:1/ws]; [http://b:1/];",
+		"/=http://a:1,http://b:1":         " [http://a:1/ http://b:1/];",
+	} {
+		var p Plan
+		var got strings.Builder
+		err := p.Behind(behind)
+		for _, r := range p.routes {
+			fmt.Fprintf(&got, "%s %v;", r.Route, r.Connects())
+		}
+		if err != nil || got.String() != want {
+			t.Errorf("%s: got %q, %v; want %q", behind, &got, err, want)
+		}
+	}
+}
