@@ -152,6 +152,7 @@ func TestWithChromiumNewHome(t *testing.T) {
 	chrome.Do(t, ctx, "open the gateway", chromedp.Navigate("http://localhost:8000/demo/websocket.html"))
 	echoed(t, ctx, "one gateway")
 	s.Run("curl -s --cacert gateway/conf/authority.pem https://localhost:9000/ | grep Demos")
+	s.Run("curl -sf --cacert gateway/conf/authority.pem https://localhost:9000/commandcenter/ | grep 'Command Center'") // the start page's link
 
 	chrome.Do(t, ctx, "open the cluster", chromedp.Navigate("http://localhost:8001/demo/client.html"))
 	echoed(t, ctx, "two members")

@@ -70,6 +70,7 @@
     <!-- Scripts on pages from the same port can act as a logged-in operator. Give the Command Center
          its own port if other people write those pages. -->
     <accept>http://${gateway.hostname}:${gateway.port}/commandcenter</accept>
+    <accept>https://${gateway.hostname}:${gateway.secure.port}/commandcenter</accept>
     <type>directory</type>
     <properties>
       <directory>/commandcenter</directory>
