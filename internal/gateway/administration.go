@@ -1,6 +1,7 @@
 package gateway
 
 import (
+	"cmp"
 	"errors"
 	"net"
 	"os"
@@ -125,6 +126,9 @@ func (g *Gateway) self() api.Member {
 		m.Sessions += g.relays.RelayedConns()
 	}
 	m.Name, m.Since = g.members.Own.Told()
+	if m.ID == api.StandaloneID {
+		m.Name = cmp.Or(m.Process.Host, "gateway")
+	}
 	return m
 }
 

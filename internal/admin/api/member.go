@@ -23,7 +23,7 @@ const (
 // A Member is one member of the cluster, or the single gateway.
 type Member struct {
 	ID       string    `json:"id"`       // tcp://172.19.19.4:5942
-	Name     string    `json:"name"`     // kz:name, else the id
+	Name     string    `json:"name"`     // kz:name, else the id; the host name of a gateway without a cluster
 	Instance string    `json:"instance"` // 16 hex digits, new at every start
 	Self     bool      `json:"self"`     // the member that answers
 	State    State     `json:"state"`
@@ -104,6 +104,9 @@ func (m Member) Is(which string) bool {
 
 // Alive tells whether a member can be asked.
 func (m Member) Alive() bool { return m.State != Failed && m.State != Left }
+
+// StandaloneID is the id of a gateway without a cluster. People know such a gateway by its host name.
+const StandaloneID = "tcp://standalone:0"
 
 // Title is how people know a member.
 func (m Member) Title() string { return strings.TrimPrefix(cmp.Or(m.Name, m.ID), "tcp://") }

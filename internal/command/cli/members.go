@@ -50,7 +50,7 @@ func memberTable(members []api.Member) *table {
 			rtt = fmt.Sprintf("%.1fms", 1000*m.RTT)
 		}
 		name, id := short(m.Name), short(m.ID)
-		if name == id {
+		if name == id || m.ID == api.StandaloneID {
 			id = ""
 		}
 		if m.Self {

@@ -16,6 +16,7 @@ import (
 	"github.com/kzfast/kzfast/balance"
 	"github.com/kzfast/kzfast/cluster"
 	"github.com/kzfast/kzfast/conf"
+	"github.com/kzfast/kzfast/internal/admin/api"
 	"github.com/kzfast/kzfast/internal/certs/acme"
 	"github.com/kzfast/kzfast/internal/gateway/backends"
 	"github.com/kzfast/kzfast/internal/gateway/operators/report"
@@ -23,9 +24,6 @@ import (
 	"github.com/kzfast/kzfast/internal/util/panics"
 	"github.com/kzfast/kzfast/internal/util/tasks"
 )
-
-// StandaloneID is the member id of a gateway without a cluster.
-const StandaloneID = "tcp://standalone:0"
 
 // Options say who this member is and whom its news concern.
 type Options struct {
@@ -110,7 +108,7 @@ func New(o Options, version string) (m *Members, err error) {
 	if o.Running != nil { // it keeps its address for as long as the host has that
 		m.joining.Before = &cluster.Past{Reached: o.Running.Self().Addr.Addr()}
 	}
-	id := StandaloneID
+	id := api.StandaloneID
 	if o.Config.Cluster != nil && !o.Offline {
 		id, _ = m.joining.MemberID() // the start says what is wrong with them
 	}

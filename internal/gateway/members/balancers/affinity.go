@@ -6,7 +6,7 @@ import (
 
 	"github.com/kzfast/kzfast/balance"
 	"github.com/kzfast/kzfast/conf"
-	"github.com/kzfast/kzfast/internal/gateway/members"
+	"github.com/kzfast/kzfast/internal/admin/api"
 )
 
 // New returns the balancers of a member, with the sticky cookie settings of each balancer service in o.Config.
@@ -54,7 +54,7 @@ func (l *Balancers) affinityOf(s *conf.Service) (*balance.Affinity, error) {
 func (l *Balancers) affinityKeys() (keys []balance.Key, err error) {
 	c := l.Config.Cluster
 	if c == nil {
-		return []balance.Key{balance.DeriveKey(members.StandaloneID)}, nil
+		return []balance.Key{balance.DeriveKey(api.StandaloneID)}, nil
 	}
 	for _, k := range c.AffinityKeys {
 		id, err := strconv.ParseUint(k.ID, 16, 8)
