@@ -8,8 +8,8 @@ import (
 	"github.com/kzfast/kzfast/internal/upstream"
 )
 
-// Hints returns notes on what is legal, harmless and rarely meant. Only 'kzfast check' shows them, and each goes away
-// once the file spells the choice out.
+// Hints returns notes on what is legal, harmless and rarely meant. 'kzfast check' and reloads show them, and each goes
+// away once the file spells the choice out.
 func (c *Config) Hints() (lines []string) {
 	for _, h := range c.hints {
 		lines = append(lines, fmt.Sprintf("%s: %s", h.Pos, h.Text))

@@ -33,6 +33,8 @@ type inputs struct {
 	Links     []Interface
 	Nonlocal  map[netip.Addr]bool // see [Resolver.OpensMissing]
 	NameCache []resolver.KeptName // only in a snapshot
+
+	Warnings []string // see [Config.SetWarnings]
 }
 
 // A recorder asks the host each question once, and repeats the answer from then on. It implements [Resolver], and is
@@ -151,6 +153,24 @@ func (c *Config) InheritedStores() Files {
 		return nil
 	}
 	return c.host.Stores
+}
+
+// SetWarnings records what 'kzfast check' says about c. It becomes part of a [Config.Snapshot], so that a process that
+// inherits c can report it without asking the host.
+func (c *Config) SetWarnings(lines []string) {
+	c.host.mu.Lock()
+	defer c.host.mu.Unlock()
+	c.host.Warnings = lines
+}
+
+// Warnings returns the lines that [Config.SetWarnings] has recorded.
+func (c *Config) Warnings() []string {
+	if c.host == nil {
+		return nil
+	}
+	c.host.mu.Lock()
+	defer c.host.mu.Unlock()
+	return c.host.Warnings
 }
 
 // Snapshot returns the Files of c, with all else that a process needs to build the same gateway without asking the

@@ -161,7 +161,9 @@ func (g *Gateway) reportReload(r api.Reload) {
 		if n := g.cfg.Skipped; n > 0 {
 			r.Text += fmt.Sprintf("; %d element(s) of the configuration without effect, see kzfast check", n)
 		}
+		r.Warnings = g.cfg.Warnings()
 		g.report.Reloaded(r.Text)
+		g.report.ConfigWarnings(r.Warnings)
 	}
 	g.opts.Reloaded(r)
 }

@@ -24,6 +24,9 @@ type Reload struct {
 	To     string         `json:"to,omitempty"`     // and of the one that runs now
 	Check  string         `json:"check,omitempty"`  // what 'kzfast check' says, if that is why it was refused
 
+	// Warnings has the warnings and notes of 'kzfast check' for the new configuration, one line each.
+	Warnings []string `json:"warnings,omitempty"`
+
 	Forecast *Forecast `json:"forecast,omitempty"` // of a dry run
 }
 

@@ -42,6 +42,9 @@ If the configuration or binary is invalid, the gateway keeps running unchanged, 
 are printed as by 'kzfast check', and the exit status is 255. With --member all, members
 are reloaded one at a time, stopping at the first failure.
 
+The warnings and notes of 'kzfast check' go to standard error, also in a dry run. They do
+not change the exit status.
+
 --dry-run changes nothing. It lists the services and addresses that would be added or
 removed, how many connections would be closed and why, and whether the gateway would
 re-execute itself. It does not list changes to a service's settings.`,
@@ -155,6 +158,7 @@ func (t *talk) printReload(v api.Reload, named bool) {
 	if named {
 		name = t.called(v.Member) + ": "
 	}
+	t.printWarnings(name, v)
 	switch {
 	case v.Check != "":
 		for line := range strings.Lines(v.Check) {
@@ -169,6 +173,13 @@ func (t *talk) printReload(v api.Reload, named bool) {
 		t.printForecast(v.Forecast)
 	default:
 		t.println(name + clean(v.Text))
+	}
+}
+
+// printWarnings writes the warnings of a reload to standard error, each behind prefix.
+func (t *talk) printWarnings(prefix string, v api.Reload) {
+	for _, line := range v.Warnings {
+		_, _ = fmt.Fprintln(t.cmd.ErrOrStderr(), prefix+clean(line))
 	}
 }
 

@@ -113,7 +113,9 @@ func (t *talk) upgrade(u *upgrade, m *local, binary string, watch time.Duration)
 		t.say("%s is restored.", u.From)
 		return nil
 	}
-	t.say("%s", u.Reload.Text)
+	if !t.json {
+		t.printReload(u.Reload, false)
+	}
 	t.say("%s has replaced %s, which is kept as %s.", u.To, u.From, u.Before)
 	if hadCapabilities && !fileutil.HasCapabilities(u.Program) {
 		t.note("only root can copy the file capabilities of %s, so the next start may fail; list them with 'getcap %[1]s', and grant them with 'sudo setcap CAPABILITIES %s'", u.Before, u.Program)

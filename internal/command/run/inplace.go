@@ -19,12 +19,11 @@ import (
 
 // A prepared is a gateway generation built from the configuration on disk, or the error that prevented it.
 type prepared struct {
-	reload   *gateway.Reload
-	cfg      *conf.Config
-	files    conf.Files // the configuration files that were read
-	warnings string
-	notes    []string
-	err      error
+	reload *gateway.Reload
+	cfg    *conf.Config
+	files  conf.Files // the configuration files that were read
+	loaded conf.Diagnostics
+	err    error
 }
 
 // inPlace performs a reload within the process. If the change needs a new process, it changes nothing and returns the
@@ -37,19 +36,23 @@ func (r *reloader) inPlace(ctx context.Context, q request, v *api.Reload) (obsta
 	if p.err != nil {
 		return "", p.err
 	}
-	if obstacle = p.reload.Obstacle(); obstacle != "" || q.dryRun {
+	if obstacle = p.reload.Obstacle(); obstacle != "" {
+		p.reload.Discard()
+		return obstacle, nil
+	}
+	found := review(ctx, &r.panics, p.cfg, p.loaded)
+	if q.dryRun {
 		defer p.reload.Discard()
-		if obstacle == "" {
-			v.Forecast, err = p.reload.DryRun(ctx)
-		}
-		return obstacle, err
+		v.Warnings = p.cfg.Warnings()
+		v.Forecast, err = p.reload.DryRun(ctx)
+		return "", err
 	}
 	next, err := p.reload.Commit(q.number)
 	if err != nil {
 		return "", err
 	}
-	lastWords(p.warnings)
-	logNotes(r.log, p.notes)
+	lastWords(describe(r.options.Config, p.cfg, p.loaded))
+	logNotes(r.log, found.Notes)
 	r.use(next, p.cfg, false)
 	return "", nil
 }
@@ -84,7 +87,7 @@ func (r *reloader) prepareWithin(ctx context.Context, dryRun bool) prepared {
 func (r *reloader) prepare(g *gateway.Gateway, dryRun bool, p *prepared) (err error) {
 	r.options.reenterWorkDir()
 	reading := r.options.Reading.Fresh()
-	p.cfg, p.warnings = load(r.options.Config, reading)
+	p.cfg, p.loaded = check.Load(r.options.Config, reading)
 	p.files = reading.Files
 	log, access := slog.New(slog.DiscardHandler), (*logs.AccessLog)(nil)
 	if p.cfg != nil && dryRun {
@@ -93,7 +96,7 @@ func (r *reloader) prepare(g *gateway.Gateway, dryRun bool, p *prepared) (err er
 		}
 	}
 	if p.cfg != nil && !dryRun {
-		log, p.notes = r.log, check.Notes(p.cfg)
+		log = r.log
 		if access, err = openAccessLog(r.logs, p.cfg); err != nil {
 			return err
 		}
@@ -109,11 +112,16 @@ func (r *reloader) prepare(g *gateway.Gateway, dryRun bool, p *prepared) (err er
 // load reads a configuration, and returns it with its diagnostics as text. The configuration is nil if it has errors.
 func load(file string, o conf.Options) (*conf.Config, string) {
 	cfg, faults := check.Load(file, o)
+	return cfg, describe(file, cfg, faults)
+}
+
+// describe returns the diagnostics of a file as text. cfg is nil if it has errors.
+func describe(file string, cfg *conf.Config, faults conf.Diagnostics) string {
 	diagnostics := faults.String()
 	if cfg != nil && cfg.Skipped > 0 {
 		diagnostics += fmt.Sprintf("%s: %d element(s) without effect, listed above\n", file, cfg.Skipped)
 	}
-	return cfg, diagnostics
+	return diagnostics
 }
 
 // faultsOf returns the output of 'kzfast check' for a configuration that has failed to load, or err if the check finds

@@ -16,6 +16,7 @@ import (
 	"github.com/kzfast/kzfast/internal/gateway/check"
 	"github.com/kzfast/kzfast/internal/gateway/reload/dryrun"
 	"github.com/kzfast/kzfast/internal/snapshot/formats"
+	"github.com/kzfast/kzfast/internal/util/panics"
 	"github.com/kzfast/kzfast/internal/util/resolver"
 )
 
@@ -96,10 +97,11 @@ func Preflight(format int, o Options) error {
 	}
 	o.Reading.Files = make(conf.Files)
 	resolver.Default.Import()
-	cfg, _ := check.Load(o.Config, o.Reading)
+	cfg, loaded := check.Load(o.Config, o.Reading)
 	var next *dryrun.Plan
 	var err error
 	if cfg != nil {
+		review(context.Background(), new(panics.Catcher), cfg, loaded)
 		next, err = gateway.PlanUpgrade(cfg, o.Version)
 	}
 	if next == nil {

@@ -229,6 +229,7 @@ func (r *reloader) replace(ctx context.Context, g *gateway.Gateway, q request, v
 		return err
 	}
 	if q.dryRun {
+		v.Warnings = next.ConfigWarnings
 		v.Forecast, err = g.DryRun(ctx, next)
 		return err
 	}

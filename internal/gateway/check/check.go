@@ -48,22 +48,16 @@ func checkFiles(files []string, o conf.Options, here bool, build Builder, notes 
 		all = append(all, faults...)
 		if cfg != nil {
 			members = append(members, cfg)
-			unreadable := slices.Concat(checkStores(cfg), checkKeyFiles(cfg), TokenFile(cfg))
+			unreadable := unreadableFiles(cfg)
 			if build != nil && !faults.Failed() && !host.Failed() && !unreadable.Failed() { // else it would repeat one of those
 				host = append(host, tryBuild(f, cfg, build)...)
 			}
 			all = append(all, append(host, predictOpening(f, cfg)...).OnThisHost(most)...)
-			all = append(all, unreadable...)
-			all = append(all, secretFiles(cfg)...)
-			all = append(all, SecretLinkWarnings(cfg)...)
-			directories := cfg.CheckDirectories()
-			all = append(all, directories...)
-			if here {
-				all = append(all, predictWarnings(cfg, directories)...)
-			}
+			r := review(cfg, here)
+			all = slices.Concat(all, unreadable, r.Diagnostics)
 			_, _ = fmt.Fprintf(notes, "%s is a %s\n", f, cfg.Kind().Summary())
-			for _, note := range append(Notes(cfg), cfg.Hints()...) {
-				_, _ = fmt.Fprintln(notes, "note:", note)
+			for _, line := range r.noteLines() {
+				_, _ = fmt.Fprintln(notes, line)
 			}
 		}
 	}

@@ -1,6 +1,7 @@
 package report
 
 import (
+	"strings"
 	"time"
 
 	"github.com/kzfast/kzfast/internal/admin/api"
@@ -12,6 +13,17 @@ const reloadRemedy = "fix the error and reload again; a restart may fail too"
 func (r *Reporter) Reloaded(text string) {
 	r.failedReload.Store(nil)
 	r.Tell(api.Event{Kind: "config.reloaded", Severity: api.Info, Text: text}, "reloaded")
+}
+
+// ConfigWarnings records in the journal what 'kzfast check' says about a configuration that has just been reloaded.
+func (r *Reporter) ConfigWarnings(lines []string) {
+	for _, line := range lines {
+		severity := api.Warning
+		if strings.HasPrefix(line, "note: ") {
+			severity = api.Info
+		}
+		r.Tell(api.Event{Kind: "config.warning", Severity: severity, Text: line}, "the configuration has more warnings or notes; run 'kzfast check'")
+	}
 }
 
 // NotReloaded records a failed reload in the journal, and raises an alarm.

@@ -45,6 +45,8 @@ type Plan struct {
 	Cluster   []accept.Blocked // Cluster lists the cluster ports that it could not bind.
 	Reads     byte             // Reads is the highest snapshot version that the program reads.
 
+	ConfigWarnings []string // ConfigWarnings has the warnings and notes of 'kzfast check'. Release 1.9.0 sends none.
+
 	KnowsDefaults bool // KnowsDefaults is always set. Release 1.9.0 refuses to hand over a file with kz:defaults without it.
 }
 
@@ -61,6 +63,7 @@ type ServicePlan struct {
 // Plan describes the services, addresses and certificates of g, which need not be running.
 func (g *Generation) Plan() *Plan {
 	o := &Plan{Release: g.Release, Config: g.Config.Files(), Realms: reload.RealmsOf(g.Config), Reads: formats.State.Reads}
+	o.ConfigWarnings = g.Config.Warnings()
 	for _, s := range g.Services.All() {
 		about := ServicePlan{Name: s.Config.Name, Type: s.Config.Type}
 		about.Allow, about.Deny = s.Config.AcceptOptions.Clients.Allow, s.Config.AcceptOptions.Clients.Deny
