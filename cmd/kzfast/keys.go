@@ -24,8 +24,16 @@ addresses, a member also accepts only the members listed in its <connect> elemen
 these restrictions without a key, set <kz:insecure>enabled</kz:insecure>.
 
 Key rotation: a file may contain several keys, one per line. The first encrypts and all
-decrypt. Add the new key as the second line everywhere and restart the members one by one.
-Then move it to the first line, restart again, and remove the old key.
+decrypt. Make a new key, then change the file on every member three times, and run
+'kzfast reload --member all' after each step:
+
+  1. Add the new key below the old one.
+  2. Move the new key above the old one.
+  3. Remove the old key.
+
+WebSockets stay open. Each reload re-executes the gateway: see 'kzfast reload --help'.
+Restart the members one by one instead if the keys are in KZFAST_CLUSTER_KEY, or on a system
+other than Linux.
 
 Reverse tunnels use the same file format, set by kz:reverse.key on both sides. Generate a
 separate key for them, since anyone who has the cluster key can join the cluster.`
