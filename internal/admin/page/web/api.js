@@ -126,7 +126,7 @@ export function useAnswer(where, every = 0) {
           set({ data, error: null, from: where, at: Date.now() });
         } catch (error) {
           if (stop.signal.aborted) return;
-          set((s) => ({ ...s, error, from: where }));
+          set((s) => ({ ...(s.from === where ? s : { data: null }), error, from: where })); // Another path's answer must not pass for this one's.
         }
       }
       if (every && !stop.signal.aborted) timer = setTimeout(load, 1000 * every);

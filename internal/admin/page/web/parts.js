@@ -139,8 +139,17 @@ export const Alarm = ({ of }) => html`
 
 export const alarmKey = (a) => `${a.name} ${a.about} ${a.text}`;
 
-/** A text of the API as a sentence of its own. */
-export const sentence = (text) => text && text[0].toUpperCase() + text.slice(1) + (/[.!?]$/.test(text) ? '' : '.');
+// The words with which the gateway's own messages begin. Any other first word may be a name or an address.
+const OPENING = new RegExp(`^(${`a add all an another cannot check clients close compare correct enable fix for free generate give have if in
+  invalid it its let list look make many member members more no nobody none not one only open other raise read release reloaded remove repair
+  replace restart restore run see send service set some start stop the there these they this to too try two use wait without`.split(/\s+/).join('|')}) `);
+
+/**
+ * Turns a message of the API into a sentence. A name or an address at its beginning keeps its case.
+ * @param {string | undefined} text
+ * @returns {string | undefined}
+ */
+export const sentence = (text) => text && text.replace(OPENING, (word) => word[0].toUpperCase() + word.slice(1)) + (/[.!?]$/.test(text) ? '' : '.');
 
 /** What happened, newest first. */
 export const Events = ({ of }) => html`
