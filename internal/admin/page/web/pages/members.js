@@ -51,7 +51,7 @@ function Detail({ id }) {
   const two = (a, b) => [{ name: 'in', member: m.id, dash: [5, 4], values: history.line(a, m.id) }, { name: 'out', member: m.id, values: history.line(b, m.id) }];
   const line = (figure) => [{ name: nameOf(m), member: m.id, values: history.line(figure, m.id) }];
   return html`
-    <${Head} title=${html`<${Member} id=${m.id} plain /> <${State} of=${stateOf(m)} />`} test="member-name" note=${html`${m.id}${isConnected() && html` · ${m.state} <${For} since=${m.since} />`}`}>
+    <${Head} title=${html`<${Member} id=${m.id} plain /> <${State} of=${stateOf(m)} />`} test="member-name" note=${html`${cluster.name ? m.id : 'A single gateway'}${isConnected() && html` · ${m.state} <${For} since=${m.since} />`}`}>
       ${!gone(m) && html`<a class="button quiet" href=${to('sessions', { filter: `member=${m.id}` })}>Sessions</a>`}
       <${Steering} of=${m} all />
     <//>
