@@ -138,8 +138,7 @@ func TestWithChromiumTunnels(t *testing.T) {
 	d.Callers(d.Members[0], 5)
 	ctx := chrome.NewBrowser(t) // its time runs from here
 	visit := func(m *harness.Member) {
-		address, _ := m.Operates("commandcenter", "--print")
-		address, _, _ = strings.Cut(address, "\n")
+		address, _ := chrome.Link(t, m)
 		chrome.Do(t, ctx, "open the page", chromedp.EmulateViewport(1280, 900), chromedp.Navigate(address), chromedp.Click("[data-test=nav-tunnels]"))
 	}
 	rows := func(table, state string, n int) string {
