@@ -45,7 +45,7 @@ func TestOldReleasePattern(t *testing.T) {
 }
 
 // TestManualNamesNoOldRelease keeps the guides and the reference about the current release.
-func TestManualNameNoOldRelease(t *testing.T) {
+func TestManualNamesNoOldRelease(t *testing.T) {
 	changelog, err := os.ReadFile("../../CHANGELOG.md")
 	if err != nil {
 		t.Fatal(err)
