@@ -4,7 +4,7 @@ import uPlot from './lib/uplot.js';
 import { html, useEffect, useLayoutEffect, useMemo, useRef, useState } from './html.js';
 import { Choice, Dot } from './parts.js';
 import { byteRate, bytes, clock, count, percent, rate } from './format.js';
-import { colourOf, live, nameOf, show, useLive } from './live.js';
+import { colourOf, isConnected, live, nameOf, show, useLive } from './live.js';
 import { RANGES } from './history.js';
 
 const HEIGHT = 190;
@@ -64,7 +64,7 @@ export function Chart({ title, note, unit, figure, lines }) {
   const last = times.length - 1, i = Math.min(at ?? last, last);
   return html`
     <figure class="chart">
-      <figcaption><strong>${title}</strong>${note && html`<span class="note">${note}</span>`}<span class="when">${at === null ? 'now' : clock(times[i] * 1000)}</span></figcaption>
+      <figcaption><strong>${title}</strong>${note && html`<span class="note">${note}</span>`}<span class="when">${at === null ? isConnected() ? 'now' : 'last update' : clock(times[i] * 1000)}</span></figcaption>
       <ul class="legend">${lines.map((l) => html`
         <li key=${`${l.member} ${l.name}`} class=${l.dash ? 'dashed' : ''}><${Dot} member=${l.member} />${l.name} <b>${unit(l.values[i] ?? (at === null ? l.values[i - 1] : null))}</b></li>`)}</ul>
       <div class="plot" ref=${box} role="img" aria-label=${`${title}, the last ${history.range.name}`}></div>

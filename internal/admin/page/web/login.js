@@ -10,7 +10,7 @@ export function Login() {
   if (loginMethod() === 'password') return html`<${PasswordForm} />`;
   return html`
     <main class="login"><section data-test="logged-out">
-      <img src="icon.svg" width="48" height="48" alt="" /><h1>Command Center</h1>
+      <h1>Command Center</h1>
       <p>You are not logged in. For a login link, run <code>kzfast commandcenter</code> on a member’s host.</p>
       ${loginMethod() === 'none' && html`<p>To log in here with a password, set a realm in <code>kz:admin.realm</code>.</p>`}
     </section></main>`;
