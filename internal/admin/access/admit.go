@@ -134,13 +134,13 @@ func (l *listener) identify(r *http.Request, e *entry) (o api.Operator, err erro
 		p, ok = passes.find(r, time.Now())
 	}
 	if ok {
-		p, ok = l.verify(p)
+		p, ok = l.verify(p, e.folder)
 	}
 	switch {
 	case !ok:
 	case passes.covers(p):
 		e.pass, e.allowed = p, func() bool {
-			now, ok := l.verify(p)
+			now, ok := l.verify(p, e.folder)
 			return ok && now.account == p.account && !passes.hasEnded(p.id)
 		}
 		return api.Operator{Name: p.user, Role: p.role, Via: "login"}, nil
@@ -150,9 +150,10 @@ func (l *listener) identify(r *http.Request, e *entry) (o api.Operator, err erro
 	return o, nil
 }
 
-// verify is [passes.verify] with the current users. An invited browser has no account: its user has opened the socket.
-func (l *listener) verify(p pass) (_ pass, ok bool) {
-	if l.kind == invitedListener && p.seal == "" {
+// verify is [passes.verify] with the current users. An invited browser's account is the secret folder of its link.
+// Whoever gets the port after this member has stopped also gets the cookie, which must be valid nowhere else.
+func (l *listener) verify(p pass, folder string) (_ pass, ok bool) {
+	if p.account = folder; l.kind == invitedListener && l.c.passes.hasAccount(p) {
 		return p, true
 	}
 	return l.c.passes.verify(p, l.c.rules.Load().users)

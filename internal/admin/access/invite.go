@@ -168,7 +168,9 @@ func (l *listener) welcome(rw http.ResponseWriter, r *http.Request, folder strin
 			"Run the command again; with --print the link works in any browser.", http.StatusForbidden)
 		return
 	}
-	cookies, err := entry{at: l, folder: folder}.cookies(l.c.passes, l.c.passes.open(o.Name, o.Role, time.Now()))
+	p := l.c.passes.open(o.Name, o.Role, time.Now())
+	p.account = folder
+	cookies, err := entry{at: l, folder: folder}.cookies(l.c.passes, p)
 	if err != nil {
 		api.Refuse(rw, err)
 		return

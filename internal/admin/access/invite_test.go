@@ -54,6 +54,11 @@ func TestInvitation(t *testing.T) {
 	if _, text := visit(b, res.Request.URL.String()+"api/v1/me"); !strings.Contains(text, `"administrator"`) {
 		t.Errorf("and is %s", text)
 	}
+	elsewhere := newBrowser(d)
+	for _, c := range jar.Cookies(res.Request.URL) {
+		elsewhere.cookies[c.Name] = c
+	}
+	wants(t, "the link's cookie at the admin address", elsewhere.do("GET "+pageAPI+"me"), http.StatusUnauthorized)
 	stranger := &http.Client{Transport: b.Transport}
 	if folder := path.Base(res.Request.URL.Path); len(folder) < 26 {
 		t.Errorf("the page is in %s, where other programs could have a page too and get the cookie", folder)

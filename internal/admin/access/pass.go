@@ -35,7 +35,7 @@ type pass struct {
 	since time.Time // of the login; a cookie has it in seconds with a fraction
 	until time.Time
 
-	// account is the state of the user's account that the login depends on; see [Users]. It is "" for an invitation.
+	// account is the state of the user's account that the login depends on; see [Users]. For an invitation, it is the link's folder.
 	// It derives from the password, so a cookie has only its seal, and account is set once that has been verified.
 	account, seal string
 }
@@ -119,7 +119,12 @@ func (o *passes) verify(p pass, users Users) (_ pass, ok bool) {
 		return p, false
 	}
 	p.account, ok = users.Account(p.user, p.role)
-	return p, ok && (p.seal == "" || slices.ContainsFunc(o.signers, func(s signer) bool { return s.seal(p) == p.seal }))
+	return p, ok && o.hasAccount(p)
+}
+
+// hasAccount reports whether p was sealed with p.account, or has no seal.
+func (o *passes) hasAccount(p pass) bool {
+	return p.seal == "" || slices.ContainsFunc(o.signers, func(s signer) bool { return s.seal(p) == p.seal })
 }
 
 func (s signer) sign(p pass) (string, error) {
