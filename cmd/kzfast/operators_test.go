@@ -121,9 +121,7 @@ func (p *played) become(s api.State) error {
 	return nil
 }
 
-func (p *played) LetsCallsFinish() bool { return false }
-
-func (p *played) Linger(time.Duration) time.Duration { return 0 }
+func (p *played) PlanDrain(time.Duration) (api.DrainPlan, error) { return api.DrainPlan{}, nil }
 
 func (p *played) Drain(deadline time.Duration, force bool) error {
 	if !force {

@@ -379,9 +379,7 @@ func (m *madeUp) become(s api.State) {
 	m.state, m.since = s, time.Now()
 }
 
-func (m *madeUp) LetsCallsFinish() bool { return false }
-
-func (m *madeUp) Linger(time.Duration) time.Duration { return 0 }
+func (m *madeUp) PlanDrain(time.Duration) (api.DrainPlan, error) { return api.DrainPlan{}, nil }
 
 func (m *madeUp) Drain(time.Duration, bool) error { m.become(api.Draining); return nil }
 func (m *madeUp) Undrain() error                  { m.become(api.Up); return nil }

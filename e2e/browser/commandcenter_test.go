@@ -114,12 +114,12 @@ func TestWithChromiumCommandCenter(t *testing.T) {
 		chrome.Until(t, ctx, chrome.Shows("[data-test=matched]", "of 300 sessions match"))
 	})
 	t.Run("close one, and all that match", func(t *testing.T) {
-		chrome.Do(t, ctx, "close one", chromedp.Click("[data-test=close-session]"), chromedp.Click("[data-test=confirm]"))
+		chrome.Do(t, ctx, "close one", chromedp.Click("[data-test=close-session]"), chromedp.Click("[data-test=confirm]:enabled"))
 		chrome.Until(t, ctx, chrome.Shows("[data-test=note]", "1 session closed"))
 		chrome.Until(t, ctx, chrome.Shows("[data-test=matched]", "of 299 sessions match"))
 		chrome.Do(t, ctx, "close all", chromedp.Click("[data-test=close-all]"))
 		chrome.Until(t, ctx, chrome.Shows("[data-test=dialog]", "User contains bob"))
-		chrome.Do(t, ctx, "confirm", chromedp.Click("[data-test=confirm]"))
+		chrome.Do(t, ctx, "confirm", chromedp.Click("[data-test=confirm]:enabled"))
 		chrome.Until(t, ctx, chrome.Shows("main", "No open session matches."))
 		for _, m := range c.members {
 			for _, s := range m.open() {
@@ -143,8 +143,8 @@ func TestWithChromiumCommandCenter(t *testing.T) {
 	})
 	t.Run("drain", func(t *testing.T) {
 		chrome.Do(t, ctx, "ask", chromedp.Click("main [data-test=drain]"))
-		chrome.Until(t, ctx, chrome.Shows("[data-test=dialog]", "go to member-1 from now on"))
-		chrome.Do(t, ctx, "confirm", chromedp.Click("[data-test=confirm]"))
+		chrome.Until(t, ctx, chrome.Shows("[data-test=dialog]", "can go to member-1"))
+		chrome.Do(t, ctx, "confirm", chromedp.Click("[data-test=confirm]:enabled"))
 		chrome.Until(t, ctx, chrome.Shows("[data-test=member-name]", "draining"))
 		chrome.Do(t, ctx, "take it back", chromedp.Click("main [data-test=undrain]"))
 		chrome.Until(t, ctx, chrome.Shows("[data-test=member-name]", "up"))
@@ -160,19 +160,19 @@ func TestWithChromiumCommandCenter(t *testing.T) {
 		chrome.Do(t, ctx, "go to the service", chromedp.Evaluate[chromedp.Void](`void (location.hash = '#/services/quotes')`))
 		chrome.Until(t, ctx, chrome.Shows(first, "quotes-1.internal"))
 		chrome.Do(t, ctx, "ask", chromedp.Click(first+" [data-test=drain]"))
-		chrome.Until(t, ctx, chrome.Shows("[data-test=consequence]", "get tcp://quotes-2.internal:7000 instead"))
-		chrome.Do(t, ctx, "confirm", chromedp.Click("[data-test=confirm]"))
+		chrome.Until(t, ctx, chrome.Shows("[data-test=consequence]", "This concerns member-1 and member-2"))
+		chrome.Do(t, ctx, "confirm", chromedp.Click("[data-test=confirm]:enabled"))
 		chrome.Until(t, ctx, chrome.Shows("[data-test=note]", "gets no new clients"))
 		chrome.Until(t, ctx, `document.querySelectorAll('main [data-test=undrain]').length === 2`) // on both members
-		chrome.Do(t, ctx, "take it back", chromedp.Click(first+" [data-test=undrain]"))
+		chrome.Do(t, ctx, "take it back", chromedp.Click(first+" [data-test=undrain]"), chromedp.Click("[data-test=confirm]:enabled"))
 		chrome.Until(t, ctx, `document.querySelectorAll('main [data-test=undrain]').length === 0`)
 	})
 	t.Run("drain a server in every service", func(t *testing.T) {
 		last := "main [data-test=back-ends] tbody tr:last-child"
 		for _, step := range []struct{ button, note string }{{"drain", "gets no new clients"}, {"undrain", "gets clients again"}} {
 			chrome.Do(t, ctx, "ask", chromedp.Click(last+" [data-test="+step.button+"]"))
-			chrome.Until(t, ctx, chrome.Shows("[data-test=dialog]", "uses quotes-2.internal:7000, and so also in wiki"))
-			chrome.Do(t, ctx, "confirm", chromedp.Click("[data-test=confirm]"))
+			chrome.Until(t, ctx, chrome.Shows("[data-test=dialog]", "applies to services quotes and wiki"))
+			chrome.Do(t, ctx, "confirm", chromedp.Click("[data-test=confirm]:enabled"))
 			chrome.Until(t, ctx, chrome.Shows("[data-test=note]", step.note))
 			chrome.Until(t, ctx, chrome.Shows("[data-test=note]", "applies to services quotes and wiki"))
 		}

@@ -93,7 +93,7 @@ func TestWithChromiumGuide(t *testing.T) {
 		chrome.Until(t, ctx, chrome.Shows("[data-test=matched]", "2 open sessions"))
 		chrome.Do(t, ctx, "filter", chrome.Input("[data-test=filter-value]", "joe"), chromedp.Click("[data-test=filter-add]"))
 		chrome.Until(t, ctx, chrome.Shows("[data-test=matched]", "1 of 2 sessions match"))
-		chrome.Do(t, ctx, "close it", chromedp.Click("[data-test=close-session]"), chromedp.Click("[data-test=confirm]"))
+		chrome.Do(t, ctx, "close it", chromedp.Click("[data-test=close-session]"), chromedp.Click("[data-test=confirm]:enabled"))
 		if code := harness.CloseCode(theirs); code != 1000 {
 			t.Errorf("the client sees close code %d", code)
 		}

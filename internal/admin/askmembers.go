@@ -170,12 +170,15 @@ func (s *others) speaker(ctx context.Context) (o api.Operator) {
 	return o
 }
 
+// errOldRelease is the error of a member that does not know the path of a request.
+var errOldRelease error = &api.Problem{Status: http.StatusBadGateway, Title: "its release cannot do this: upgrade it first"}
+
 // problemIn is the error that another member answered with.
 func problemIn(status int, text []byte) error {
 	p := api.Problem{}
 	if json.Unmarshal(text, &p) != nil || p.Title == "" || status < 400 || status > 599 {
 		if status == http.StatusNotFound {
-			return &api.Problem{Status: http.StatusBadGateway, Title: "its release cannot do this: upgrade it first"}
+			return errOldRelease
 		}
 		return &api.Problem{Status: http.StatusBadGateway, Title: fmt.Sprintf("it responded with status %d", status)}
 	}

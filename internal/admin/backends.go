@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -26,8 +27,10 @@ type backendChange struct {
 
 // drainBackend handles a request to drain a backend. It drains the backend on every member that uses it, since
 // restarting the backend affects them all, unless the query parameter "member" selects one member. For a host-local
-// backend such as localhost, members on other hosts are skipped.
+// backend such as localhost, members on other hosts are skipped; see [others.onOneHost].
 func (s steering) drainBackend(r *http.Request) (any, error) {
+	checking, cancel := context.WithTimeout(r.Context(), checkDeadline)
+	defer cancel()
 	var req backendChange
 	if err := api.ReadBody(r, &req); err != nil {
 		return nil, err
@@ -45,17 +48,27 @@ func (s steering) drainBackend(r *http.Request) (any, error) {
 	if deadline > 0 {
 		what, then = fmt.Sprintf("%s within %v", what, deadline), fmt.Sprintf("its current clients reconnect within %v", deadline)
 	}
-	replies := s.changeIn(r, scope, req, what, func() (api.Done, error) {
-		err := s.o.Steering.DrainBackEnd(req.BackEnd, req.Service, deadline, req.Force)
-		return api.Done{Text: req.BackEnd + " gets no new clients; " + then, StickyUsers: scope.stickyUsers(s.o.Services.Services())}, err
-	})
+	describe := func() (api.Done, error) {
+		done := api.Done{Text: req.BackEnd + " gets no new clients; " + then, StickyUsers: scope.stickyUsers(s.o.Services.Services())}
+		s.checkReplacements(checking, req, &done)
+		return done, nil
+	}
+	replies := s.changeIn(r, scope, req, action{name: what, preview: describe, do: func() (api.Done, error) {
+		// The check comes second, so that it cannot fail the drain: a script may start the replacement only afterwards.
+		if err := s.o.Steering.DrainBackEnd(req.BackEnd, req.Service, deadline, req.Force); err != nil {
+			return api.Done{}, err
+		}
+		done, err := describe()
+		done.NeedsForce = false
+		return done, err
+	}})
 	// Only the member that the operator called publishes the drain to the cluster, because only that member knows that
 	// no other member refused it.
 	if s.isShared(r, req.BackEnd) && access.Operator(r.Context()).Via != api.ViaMember && isAgreed(replies) {
 		s.o.Steering.SharedDrains().ShareDrain(req.BackEnd, req.Service, deadline)
 	}
 	scope.hasDeadline = deadline > 0
-	return scope.describe(r, replies, true)
+	return s.describeBackendChange(r, scope, replies, true)
 }
 
 // undrainBackend reverses drainBackend, on the same members.
@@ -72,26 +85,30 @@ func (s steering) undrainBackend(r *http.Request) (any, error) {
 		return nil, err
 	}
 	req.BackEnd = scope.target
-	replies := s.changeIn(r, scope, backendChange{BackEnd: req.BackEnd, Service: req.Service}, "undrain back end "+req.BackEnd, func() (api.Done, error) {
-		down, err := s.o.Steering.UndrainBackEnd(req.BackEnd, req.Service)
-		done := api.Done{Text: req.BackEnd + " gets clients again", Down: down != ""}
-		if done.Down {
-			done.Text = req.BackEnd + " is undrained, but down: " + down
-		}
-		return done, err
+	undrained := api.Done{Text: req.BackEnd + " gets clients again"}
+	replies := s.changeIn(r, scope, backendChange{BackEnd: req.BackEnd, Service: req.Service}, action{
+		name:    "undrain back end " + req.BackEnd,
+		preview: func() (api.Done, error) { return undrained, nil },
+		do: func() (api.Done, error) {
+			down, err := s.o.Steering.UndrainBackEnd(req.BackEnd, req.Service)
+			if down != "" {
+				return api.Done{Text: req.BackEnd + " is undrained, but down: " + down, Down: true}, err
+			}
+			return undrained, err
+		},
 	})
 	// Every member publishes the undrain to the cluster, because the member that the operator called may run an older
 	// release that does not publish it.
 	if s.isShared(r, req.BackEnd) && slices.ContainsFunc(replies, succeeded) {
 		s.o.Steering.SharedDrains().ShareUndrain(req.BackEnd, req.Service)
 	}
-	return scope.describe(r, replies, false)
+	return s.describeBackendChange(r, scope, replies, false)
 }
 
 // changeIn has a drain or undrain done by the members in scope. A member that runs release 1.9.0 finds no backend by
 // its host and port, and gets a request for each of its URIs instead.
-func (s steering) changeIn(r *http.Request, scope *drainScope, req backendChange, what string, do func() (api.Done, error)) []reply[api.Done] {
-	replies := s.changeEach(r, scope.self, scope.members, req, what, do)
+func (s steering) changeIn(r *http.Request, scope *drainScope, req backendChange, change action) []reply[api.Done] {
+	replies := s.changeEach(r, scope.self, scope.members, req, change)
 	var repeats sync.WaitGroup
 	for i := range replies {
 		a := &replies[i]
@@ -117,10 +134,10 @@ func (s steering) changeURIs(r *http.Request, member string, req backendChange, 
 	return result, nil
 }
 
-// isShared reports whether a request is meant for the whole cluster, future members included.
+// isShared reports whether a request makes a change for the whole cluster, future members included.
 func (s steering) isShared(r *http.Request, uri string) bool {
 	member := r.URL.Query().Get("member")
-	return s.o.Steering.SharedDrains() != nil && (member == "all" || member == "" && !isHostLocal(uri))
+	return !isPreview(r) && s.o.Steering.SharedDrains() != nil && (member == "all" || member == "" && !isHostLocal(uri))
 }
 
 func succeeded(a reply[api.Done]) bool { return a.err == nil }
@@ -146,14 +163,34 @@ func isHostLocal(target string) bool {
 	return host == "localhost" || err == nil && a.IsLoopback()
 }
 
-// onThisHost filters members down to those that run on this member's host.
-func (s *others) onThisHost(ctx context.Context, members []api.Member) []api.Member {
-	s.refresh(ctx, answerTime)
-	self := s.o.Members.Self()
+// onOneHost filters this member and members down to those on the host of one member: the one that the query parameter
+// "host" names, or else this one. unplaced are the members whose host is unknown, as in a cluster without a key.
+func (s *others) onOneHost(r *http.Request, members []api.Member) (self bool, same, unplaced []api.Member, err error) {
+	_, named, err := s.find(r, cmp.Or(r.URL.Query().Get("host"), "self"))
+	if err != nil {
+		return false, nil, nil, err
+	}
+	s.refresh(r.Context(), answerTime)
+	own := s.o.Members.Self()
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return slices.DeleteFunc(members, func(m api.Member) bool {
-		n := s.neighbours[m.ID]
-		return n == nil || n.told.Member.Process == nil || n.told.Member.Process.Host != self.Process.Host
-	})
+	hostOf := func(m api.Member) string {
+		if n := s.neighbours[m.ID]; n != nil && n.told.Member.Process != nil {
+			return n.told.Member.Process.Host
+		}
+		return ""
+	}
+	anchor, host := own, own.Process.Host
+	if len(named) > 0 {
+		anchor, host = named[0], hostOf(named[0])
+	}
+	for _, m := range members {
+		switch {
+		case m.ID == anchor.ID, host != "" && hostOf(m) == host:
+			same = append(same, m)
+		case hostOf(m) == "":
+			unplaced = append(unplaced, m)
+		}
+	}
+	return own.Process.Host == host, same, unplaced, nil
 }

@@ -2,6 +2,7 @@ package admin
 
 import (
 	"bufio"
+	"context"
 	"io"
 	"net"
 	"net/http"
@@ -65,10 +66,11 @@ func TestBackEndIsDrainedByItsUsers(t *testing.T) {
 // sharedDrains counts what a member has shared.
 type sharedDrains struct{ atomic.Int32 }
 
-func (s *sharedDrains) ShareDrain(string, string, time.Duration) { s.Add(1) }
-func (s *sharedDrains) ShareUndrain(string, string)              { s.Add(1) }
-func (s *sharedDrains) Discover(_, _ string)                     {}
-func (s *sharedDrains) WasDrained(string) bool                   { return false }
+func (s *sharedDrains) ShareDrain(string, string, time.Duration)                      { s.Add(1) }
+func (s *sharedDrains) ShareUndrain(string, string)                                   { s.Add(1) }
+func (s *sharedDrains) Discover(_, _ string)                                          {}
+func (s *sharedDrains) WasDrained(string) bool                                        { return false }
+func (s *sharedDrains) CheckFallbacks(context.Context, string, string) []api.Fallback { return nil }
 
 func TestWhichDrainsAreShared(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

@@ -31,25 +31,33 @@ func conflict(err error) error {
 
 // changeOn has a change done by the members that it concerns. It fails when none of them
 // has done it.
-func (s *others) changeOn(r *http.Request, self bool, others []api.Member, body any, what string, do func() (api.Done, error)) (any, error) {
-	return sum(s.changeEach(r, self, others, body, what, do))
+func (s *others) changeOn(r *http.Request, self bool, others []api.Member, body any, a action) (any, error) {
+	return s.sum(s.changeEach(r, self, others, body, a))
 }
 
 // changeEach is changeOn with the reply of each member.
-func (s *others) changeEach(r *http.Request, self bool, others []api.Member, body any, what string, do func() (api.Done, error)) (replies []reply[api.Done]) {
+func (s *others) changeEach(r *http.Request, self bool, others []api.Member, body any, a action) (replies []reply[api.Done]) {
 	if self {
-		done, err := s.change(r, what, do)
+		done, err := s.perform(r, a)
 		replies = append(replies, reply[api.Done]{s.o.Members.Self().ID, done, err})
 	}
-	return append(replies, ask[api.Done](r.Context(), s, others, asked(r, body))...)
+	replies = append(replies, ask[api.Done](r.Context(), s, others, asked(r, body))...)
+	if isPreview(r) {
+		excuseOldReleases(replies)
+	}
+	return replies
 }
 
 // sum joins what members have done.
-func sum(replies []reply[api.Done]) (any, error) {
+func (s *others) sum(replies []reply[api.Done]) (any, error) {
 	var all api.Done
 	for _, a := range replies {
 		all.Missing = a.missing(all.Missing)
 		all.Count += a.value.Count
+		if a.err != nil {
+			continue
+		}
+		all.NeedsForce = all.NeedsForce || a.value.NeedsForce
 		if all.Text == "" || a.value.Down && !all.Down {
 			all.Text, all.BackEnd, all.Down = a.value.Text, a.value.BackEnd, a.value.Down
 			all.LetsCallsFinish, all.LingerMs = a.value.LetsCallsFinish, a.value.LingerMs
@@ -58,6 +66,8 @@ func sum(replies []reply[api.Done]) (any, error) {
 	if len(replies) > 0 && len(all.Missing) == len(replies) {
 		return nil, replies[0].problem()
 	}
+	all.Details = s.mergeSentences(replies, func(d api.Done) []string { return d.Details })
+	all.Warnings = s.mergeSentences(replies, func(d api.Done) []string { return d.Warnings })
 	return all, nil
 }
 

@@ -18,9 +18,10 @@ type drainScope struct {
 
 	hasDeadline bool
 
-	self    bool                // this member uses the target
-	members []api.Member        // the other members that use it, or that have not responded
-	urisAt  map[string][]string // by member, the URIs under which the other members list it
+	self     bool                // this member uses the target
+	members  []api.Member        // the other members that use it, or that have not responded
+	unplaced []string            // the members that use a host-local target, and are left out because their host is unknown
+	urisAt   map[string][]string // by member, the URIs under which the other members list it
 
 	reached, others []api.Use // see [api.FindUses]; their states are those before the change
 	known           []string  // all backends, for the error about an unknown one
@@ -48,7 +49,15 @@ func (s steering) scopeOf(r *http.Request, typed, service string, orGone bool) (
 	c := &drainScope{typed: s.o.Steering.BackEnd(typed), service: service, urisAt: make(map[string][]string)}
 	c.target = drainTarget(c.typed, typed, service)
 	if r.URL.Query().Get("member") == "" && isHostLocal(c.target) {
-		members = s.onThisHost(r.Context(), members)
+		var unplaced []api.Member
+		if self, members, unplaced, err = s.onOneHost(r, members); err != nil {
+			return nil, err
+		}
+		for _, a := range s.askServices(r, unplaced) {
+			if uses, _ := api.FindUses(a.value.Items, c.target, service); len(uses) > 0 {
+				c.unplaced = append(c.unplaced, a.member)
+			}
+		}
 	}
 	drains := s.o.Steering.SharedDrains()
 	c.self = self && (len(c.add(s.o.Services.Services())) > 0 || orGone && drains != nil && drains.WasDrained(c.target))
@@ -56,7 +65,7 @@ func (s steering) scopeOf(r *http.Request, typed, service string, orGone bool) (
 		drains.Discover(c.target, service)
 		c.self = len(c.add(s.o.Services.Services())) > 0
 	}
-	for i, a := range ask[api.List[api.Service]](r.Context(), s.others, members, question{method: http.MethodGet, path: pathOf("services")}) {
+	for i, a := range s.askServices(r, members) {
 		c.urisAt[a.member] = c.add(a.value.Items)
 		if len(c.urisAt[a.member]) > 0 || a.err != nil { // an unreachable member is included, so that it is reported as missing
 			c.members = append(c.members, members[i])
@@ -66,6 +75,10 @@ func (s steering) scopeOf(r *http.Request, typed, service string, orGone bool) (
 		return nil, c.unknownBackend()
 	}
 	return c, nil
+}
+
+func (s steering) askServices(r *http.Request, members []api.Member) []reply[api.List[api.Service]] {
+	return ask[api.List[api.Service]](r.Context(), s.others, members, question{method: http.MethodGet, path: pathOf("services")})
 }
 
 // add adds the services of one member, and returns the URIs under which they list the target.
@@ -98,10 +111,10 @@ func (c *drainScope) unknownBackend() error {
 	return p
 }
 
-// describe joins the replies of the members to a drain or an undrain. It names the services that the change has
-// reached, if they are several, and those in which the same server is left in the opposite state.
-func (c *drainScope) describe(r *http.Request, replies []reply[api.Done], isDrain bool) (any, error) {
-	all, err := sum(replies)
+// describeBackendChange joins the replies of the members to a drain or an undrain. It names the members and services
+// that the change has reached, and the services in which the same server is left in the opposite state.
+func (s steering) describeBackendChange(r *http.Request, c *drainScope, replies []reply[api.Done], isDrain bool) (any, error) {
+	all, err := s.sum(replies)
 	done, ok := all.(api.Done)
 	if !ok {
 		return nil, err
@@ -114,6 +127,10 @@ func (c *drainScope) describe(r *http.Request, replies []reply[api.Done], isDrai
 		}
 	}
 	if access.Operator(r.Context()).Via == api.ViaMember { // the member that the operator called sees the whole cluster
+		return done, nil
+	}
+	s.addMembers(&done, c, replies)
+	if done.Text == "" { // a preview at members of an earlier release
 		return done, nil
 	}
 	others := slices.DeleteFunc(c.others, func(u api.Use) bool { return (u.Row.State == "drained") == isDrain })
@@ -130,6 +147,22 @@ func (c *drainScope) describe(r *http.Request, replies []reply[api.Done], isDrai
 		done.Text += ". " + serverOf(others) + " is still drained in " + api.NameServices(others)
 	}
 	return done, nil
+}
+
+// addMembers says in done which members of a cluster the change has reached.
+func (s steering) addMembers(done *api.Done, c *drainScope, replies []reply[api.Done]) {
+	var reached []string
+	for _, a := range replies {
+		if succeeded(a) {
+			reached = append(reached, a.member)
+		}
+	}
+	if slices.ContainsFunc(s.o.Members.Others(), api.Member.Alive) {
+		done.Details = slices.Insert(done.Details, 0, "this concerns "+s.nameMembers(reached))
+	}
+	if len(c.unplaced) > 0 {
+		done.Warnings = append(done.Warnings, "this leaves out "+s.nameMembers(c.unplaced)+", whose host is unknown, and which may use the same server")
+	}
 }
 
 // stickyUsers returns how many sticky users the drained target keeps in the services of one member, or nil if none of

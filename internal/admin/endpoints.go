@@ -19,7 +19,23 @@ type endpoint struct {
 func (s *Server) endpoints() []endpoint {
 	const nobody, viewer, admin = api.Role(""), api.Viewer, api.Administrator
 	steer, talk, log, set, balance := steering{s.others}, sessions{s.others}, &logs{others: s.others}, settings{s.others}, balancers{s.others}
-	return []endpoint{
+	actions := withPreviews([]endpoint{
+		{"DELETE /api/v1/sessions/{member}/{id}", admin, talk.closeOne},
+		{"POST /api/v1/sessions/close", admin, talk.closeMany},
+		{"POST /api/v1/users/{name}/close", admin, talk.closeUser},
+		{"POST /api/v1/members/{id}/drain", admin, steer.drain},
+		{"POST /api/v1/members/{id}/undrain", admin, steer.undrain},
+		{"POST /api/v1/members/{id}/shutdown", admin, steer.shutdown},
+		{"POST /api/v1/members/{id}/forget", admin, steer.forget},
+		{"POST /api/v1/services/{name}/start", admin, steer.startService},
+		{"POST /api/v1/services/{name}/stop", admin, steer.stopService},
+		{"POST /api/v1/services/{name}/restart", admin, steer.restartService},
+		{"POST /api/v1/balancer/targets/enable", admin, steer.enableTarget},
+		{"POST /api/v1/balancer/targets/disable", admin, steer.disableTarget},
+		{"POST /api/v1/backends/drain", admin, steer.drainBackend},
+		{"POST /api/v1/backends/undrain", admin, steer.undrainBackend},
+	})
+	return append(actions, []endpoint{
 		{"GET /api/v1/me", viewer, func(r *http.Request) (any, error) { return access.Operator(r.Context()), nil }},
 		{"POST /api/v1/login", nobody, func(r *http.Request) (any, error) { return s.Login(r) }},
 		{"POST /api/v1/logout", nobody, func(r *http.Request) (any, error) { return s.Logout(r) }},
@@ -51,21 +67,7 @@ func (s *Server) endpoints() []endpoint {
 		{"GET /api/v1/members/{id}/reload", viewer, steer.reloaded},
 		{"POST /api/v1/explain", admin, s.explain}, // it shows which files exist, also behind a login
 
-		{"DELETE /api/v1/sessions/{member}/{id}", admin, talk.closeOne},
-		{"POST /api/v1/sessions/close", admin, talk.closeMany},
-		{"POST /api/v1/users/{name}/close", admin, talk.closeUser},
-		{"POST /api/v1/members/{id}/drain", admin, steer.drain},
-		{"POST /api/v1/members/{id}/undrain", admin, steer.undrain},
-		{"POST /api/v1/members/{id}/shutdown", admin, steer.shutdown},
-		{"POST /api/v1/members/{id}/reload", admin, steer.reload},
-		{"POST /api/v1/members/{id}/forget", admin, steer.forget},
-		{"POST /api/v1/services/{name}/start", admin, steer.startService},
-		{"POST /api/v1/services/{name}/stop", admin, steer.stopService},
-		{"POST /api/v1/services/{name}/restart", admin, steer.restartService},
-		{"POST /api/v1/balancer/targets/enable", admin, steer.enableTarget},
-		{"POST /api/v1/balancer/targets/disable", admin, steer.disableTarget},
-		{"POST /api/v1/backends/drain", admin, steer.drainBackend},
-		{"POST /api/v1/backends/undrain", admin, steer.undrainBackend},
+		{"POST /api/v1/members/{id}/reload", admin, steer.reload}, // its dry run is its preview
 		{"PUT /api/v1/levels", admin, log.setLevel},
 
 		// Those of this member alone, for scripts and orchestrators that know nothing of the API.
@@ -80,5 +82,5 @@ func (s *Server) endpoints() []endpoint {
 		{"GET /loglevel", viewer, log.levels},
 		{"PUT /loglevel", admin, log.setLevel},
 		{"GET /debug/pprof/", admin, s.pprof},
-	}
+	}...)
 }

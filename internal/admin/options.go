@@ -107,6 +107,8 @@ type Drains interface {
 	WasDrained(uri string) bool
 	// Discover looks up the names that may have the address uri, in one service or, without a name, in all.
 	Discover(uri, service string)
+	// CheckFallbacks returns what is left to each service without uri. It probes those servers until ctx is done.
+	CheckFallbacks(ctx context.Context, uri, service string) []api.Fallback
 }
 
 // Steering changes what this member does.
@@ -115,10 +117,8 @@ type Steering interface {
 	// are closed in batches by the deadline unless that is 0. The last
 	// member that takes clients needs force.
 	Drain(deadline time.Duration, force bool) error
-	// LetsCallsFinish reports whether Drain leaves sessions open until shortly before its deadline.
-	LetsCallsFinish() bool
-	// Linger returns how long a drain with this deadline would go on accepting new clients.
-	Linger(deadline time.Duration) time.Duration
+	// PlanDrain says what Drain would do. The error is why it would fail even with force; the plan is valid then too.
+	PlanDrain(deadline time.Duration) (api.DrainPlan, error)
 	// Undrain brings it back.
 	Undrain() error
 	// Quit stops the process, as SIGTERM does.

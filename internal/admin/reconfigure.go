@@ -91,10 +91,8 @@ func (c *current) ExplainRequest(q api.Inquiry) (*api.Explanation, error) {
 	return c.Load().Doctor.ExplainRequest(q)
 }
 
-func (c *current) LetsCallsFinish() bool { return c.Load().Steering.LetsCallsFinish() }
-
-func (c *current) Linger(deadline time.Duration) time.Duration {
-	return c.Load().Steering.Linger(deadline)
+func (c *current) PlanDrain(deadline time.Duration) (api.DrainPlan, error) {
+	return c.Load().Steering.PlanDrain(deadline)
 }
 
 func (c *current) Drain(deadline time.Duration, force bool) error {

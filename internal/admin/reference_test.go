@@ -49,7 +49,7 @@ func TestReference(t *testing.T) {
 			return []byte("```http\n" + request + "\n\n" + g.show(request) + "```")
 		})
 		for _, e := range g.members[0].server.endpoints() {
-			if !strings.Contains(e.pattern, "/api/v1/") {
+			if !strings.Contains(e.pattern, "/api/v1/") || strings.Contains(e.pattern, previewPath) {
 				continue
 			}
 			named := "`" + strings.Replace(e.pattern, "/api/v1/", "", 1) // in the text, as those whose answer is never the same

@@ -224,9 +224,7 @@ func (f *fake) did(what string) bool {
 	return f.steered[what]
 }
 
-func (f *fake) LetsCallsFinish() bool { return false }
-
-func (f *fake) Linger(time.Duration) time.Duration { return 0 }
+func (f *fake) PlanDrain(time.Duration) (api.DrainPlan, error) { return api.DrainPlan{}, nil }
 
 func (f *fake) Drain(deadline time.Duration, force bool) error {
 	return f.steer(fmt.Sprint("drain ", deadline, force))

@@ -99,7 +99,7 @@ func (s sessions) closeMany(r *http.Request) (any, error) {
 	if err := api.ReadBody(r, &c); err != nil {
 		return nil, err
 	}
-	if len(c.Filter) == 0 && len(c.IDs) == 0 && c.Max < 1 && !c.DryRun {
+	if len(c.Filter) == 0 && len(c.IDs) == 0 && c.Max < 1 && !c.DryRun && !isPreview(r) {
 		return nil, &api.Problem{Status: http.StatusBadRequest, Title: "this would close every session", Detail: "give a filter, IDs, or a limit in max"}
 	}
 	if c.Code != 0 && !c.Code.Sendable() {
@@ -121,14 +121,29 @@ func (s sessions) closeOne(r *http.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	return s.changeOn(r, self, others, nil, fmt.Sprintf("close session %d", id), func() (api.Done, error) {
-		n, err := s.o.Sessions.Close(r.Context(), []uint32{uint32(id)}, uint16(wsproto.CodeNormal))
-		if err == nil && n == 0 {
-			err = &api.Problem{Status: http.StatusNotFound, Title: "the session no longer exists"}
-		}
-		return closed(n, false), err
+	errGone := &api.Problem{Status: http.StatusNotFound, Title: "the session no longer exists"}
+	return s.changeOn(r, self, others, nil, action{
+		name: fmt.Sprintf("close session %d", id),
+		preview: func() (api.Done, error) {
+			ids, err := s.idsOf(r.Context(), &closing{IDs: map[string][]uint32{s.ownID(): {uint32(id)}}, Max: 1})
+			if err == nil && len(ids) == 0 {
+				err = errGone
+			}
+			done := closed(len(ids), true)
+			done.Details = []string{mayReconnect}
+			return done, err
+		},
+		do: func() (api.Done, error) {
+			n, err := s.o.Sessions.Close(r.Context(), []uint32{uint32(id)}, uint16(wsproto.CodeNormal))
+			if err == nil && n == 0 {
+				err = errGone
+			}
+			return closed(n, false), err
+		},
 	})
 }
+
+const mayReconnect = "closing a session does not keep its client from reconnecting"
 
 // closeAll asks one member after the other, so that there are never more than max.
 func (s sessions) closeAll(r *http.Request, c closing) (any, error) {
@@ -140,6 +155,7 @@ func (s sessions) closeAll(r *http.Request, c closing) (any, error) {
 		return nil, err
 	}
 	limited := c.Max > 0
+	c.DryRun = c.DryRun || isPreview(r) // every release knows dryRun
 	var replies []reply[api.Done]
 	if self {
 		done, err := s.closeOwn(r, &c)
@@ -155,9 +171,15 @@ func (s sessions) closeAll(r *http.Request, c closing) (any, error) {
 		replies = append(replies, a)
 		c.Max -= a.value.Count
 	}
-	done, err := sum(replies)
+	done, err := s.sum(replies)
 	if all, ok := done.(api.Done); ok {
 		all.Text = closed(all.Count, c.DryRun).Text
+		if isPreview(r) && all.Count > 0 {
+			all.Details = []string{mayReconnect}
+			if len(c.Filter) == 0 && len(c.IDs) == 0 && !limited {
+				all.Warnings = []string{"there is no filter, so this closes every session"}
+			}
+		}
 		return all, nil
 	}
 	return done, err

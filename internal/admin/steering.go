@@ -3,92 +3,13 @@ package admin
 import (
 	"fmt"
 	"net/http"
-	"strconv"
-	"time"
+	"slices"
 
 	"github.com/kzfast/kzfast/internal/admin/api"
 )
 
 // steering changes members, services and targets.
 type steering struct{ *others }
-
-func (s steering) drain(r *http.Request) (any, error) {
-	var how struct {
-		Deadline string `json:"deadline,omitempty"`
-		Force    bool   `json:"force,omitempty"`
-	}
-	if err := api.ReadBody(r, &how); err != nil {
-		return nil, err
-	}
-	deadline, err := duration("deadline", how.Deadline)
-	if err != nil {
-		return nil, err
-	}
-	what := "drain"
-	if deadline > 0 {
-		what = fmt.Sprintf("drain within %v", deadline)
-	}
-	letsFinish := s.o.Steering.LetsCallsFinish()
-	done := api.Done{Text: "the member gets no new clients; " + describeDrain(deadline, letsFinish), LetsCallsFinish: letsFinish}
-	if letsFinish {
-		done.LingerMs = s.o.Steering.Linger(deadline).Milliseconds()
-	}
-	return s.steer(r, how, what, done, func() error { return s.o.Steering.Drain(deadline, how.Force) })
-}
-
-// describeDrain says what becomes of the clients of a draining member.
-func describeDrain(deadline time.Duration, letsFinish bool) string {
-	switch {
-	case deadline == 0 && letsFinish:
-		return "its current clients move if they can, except resumable sessions"
-	case deadline == 0:
-		return "its current clients move if they can"
-	case letsFinish:
-		return fmt.Sprintf("its clients move or finish, and the rest are closed shortly before the deadline of %v", deadline)
-	}
-	return fmt.Sprintf("its sessions are closed after %v at the latest, starting now", deadline) // scripts match its beginning
-}
-
-func (s steering) undrain(r *http.Request) (any, error) {
-	return s.steer(r, nil, "undrain", api.Done{Text: "the member gets new clients again"}, s.o.Steering.Undrain)
-}
-
-func (s steering) shutdown(r *http.Request) (any, error) {
-	return s.steer(r, nil, "shut down", api.Done{Text: "the member is draining and will stop"}, func() error { s.o.Steering.Quit(); return nil })
-}
-
-// steer changes the member that the path names.
-func (s steering) steer(r *http.Request, body any, what string, done api.Done, do func() error) (any, error) {
-	self, others, err := s.find(r, r.PathValue("id"))
-	if err != nil {
-		return nil, err
-	}
-	return s.changeOn(r, self, others, body, what, func() (api.Done, error) { return done, do() })
-}
-
-// forget drops a failed member from every member's list.
-func (s steering) forget(r *http.Request) (any, error) {
-	_, others, err := s.scope(r, "all")
-	if err != nil {
-		return nil, err
-	}
-	id := ""
-	for _, m := range append(s.o.Members.Others(), s.o.Members.Self()) {
-		switch {
-		case !m.Is(r.PathValue("id")):
-		case m.Alive():
-			return nil, &api.Problem{Status: http.StatusConflict, Title: "member " + m.Title() + " is running: only a member that has failed or left can be forgotten"}
-		default:
-			id = m.ID
-		}
-	}
-	if id == "" {
-		return nil, &api.Problem{Status: http.StatusNotFound, Title: "there is no member " + r.PathValue("id")}
-	}
-	return s.changeOn(r, true, others, nil, "forget member "+id, func() (api.Done, error) {
-		return api.Done{Text: "member " + id + " is forgotten"}, s.o.Steering.Forget(id)
-	})
-}
 
 func (s steering) startService(r *http.Request) (any, error) {
 	return s.steerService(r, "start", "started", s.o.Steering.StartService)
@@ -112,9 +33,44 @@ func (s steering) steerService(r *http.Request, what, did string, do func(string
 		return nil, err
 	}
 	name := r.PathValue("name")
-	return s.changeOn(r, self, others, nil, what+" service "+name, func() (api.Done, error) {
-		return api.Done{Text: "service " + name + " is " + did}, do(name)
-	})
+	return s.changeOn(r, self, others, nil, described(what+" service "+name, func() (api.Done, error) {
+		done, err := s.describeServiceChange(what, name)
+		done.Text = "service " + name + tense(r, " will be ", " is ") + did
+		return done, err
+	}, func() error { return do(name) }))
+}
+
+// describeServiceChange says what it means for the clients of a service to "start", "stop" or "restart" it.
+func (s steering) describeServiceChange(what, name string) (done api.Done, err error) {
+	services := api.WithoutPools(slices.Clone(s.o.Services.Services()))
+	i := slices.IndexFunc(services, func(v api.Service) bool { return v.Name == name && v.State != "skipped" && v.Type != "reverse" })
+	if i < 0 {
+		return done, fmt.Errorf("no service %q that can be stopped or started is running here", name)
+	}
+	service, self := services[i], s.o.Members.Self()
+	switch isStopped := service.State == "stopped"; {
+	case what == "stop" && isStopped:
+		return done, fmt.Errorf("service %q is already stopped", name)
+	case what == "start" && !isStopped:
+		return done, fmt.Errorf("service %q is already started", name)
+	case what == "start":
+		return done, nil
+	}
+	if n := int(service.Sessions.Total()); n > 0 {
+		done.Details = append(done.Details, "this closes "+count(n)+" on "+self.Title())
+	}
+	if what == "restart" {
+		return done, nil
+	}
+	done.Details = append(done.Details, "the service takes no clients until it is started again")
+	if len(service.Balances) > 0 {
+		done.Details = append(done.Details, "balancers send its clients to the members that still run it, if there are any")
+	}
+	if service.ServesConsole {
+		done.Warnings = []string{fmt.Sprintf("this service serves the Command Center, so operators who connect through it are locked out "+
+			"until you run 'kzfast services start %s' on the member's host", name)}
+	}
+	return done, nil
 }
 
 func (s steering) enableTarget(r *http.Request) (any, error)  { return s.steerTarget(r, true) }
@@ -137,9 +93,42 @@ func (s steering) steerTarget(r *http.Request, enabled bool) (any, error) {
 	if enabled {
 		what, text = "enable", "gets clients from"
 	}
-	return s.changeOn(r, self, others, which, fmt.Sprintf("%s target %s of %s", what, which.Target, which.Balancer), func() (api.Done, error) {
-		return api.Done{Text: fmt.Sprintf("%s %s %s", which.Target, text, which.Balancer)}, s.o.Steering.Enable(which.Balancer, which.Target, enabled)
-	})
+	return s.changeOn(r, self, others, which, described(fmt.Sprintf("%s target %s of %s", what, which.Target, which.Balancer), func() (done api.Done, err error) {
+		if !enabled {
+			done, err = s.describeDisabling(which.Balancer, which.Target)
+		}
+		done.Text = fmt.Sprintf("%s %s %s", which.Target, text, which.Balancer)
+		return done, err
+	}, func() error { return s.o.Steering.Enable(which.Balancer, which.Target, enabled) }))
+}
+
+// describeDisabling says what is left to a balancer without one of its targets.
+func (s steering) describeDisabling(balancer, target string) (done api.Done, err error) {
+	var active, others []string
+	for _, b := range s.o.Balancer.Balancers() {
+		for _, t := range b.Targets {
+			switch {
+			case b.URI != balancer:
+			case t.URI == target && t.State == "disabled":
+				err = fmt.Errorf("target %s is already disabled", target)
+			case t.URI == target:
+			case t.State == "active":
+				active = append(active, t.URI)
+			default:
+				others = append(others, t.URI+" ("+t.State+")")
+			}
+		}
+	}
+	done.Details = []string{"open sessions are not affected"}
+	switch {
+	case len(active) > 0:
+		done.Details = append(done.Details, "new clients go to "+enumerate(active))
+	case len(others) > 0:
+		done.Warnings = []string{"the balancer has no other active target, only " + enumerate(others)}
+	default:
+		done.Warnings = []string{"the balancer has no other target, so its new clients are refused"}
+	}
+	return done, err
 }
 
 // ownerOf finds the member that offers a target.
@@ -154,28 +143,4 @@ func (s steering) ownerOf(r *http.Request, balancer, target string) (self bool, 
 	return false, nil, &api.Problem{
 		Status: http.StatusNotFound, Title: fmt.Sprintf("balancer %q has no target %q; 'kzfast balancer' lists them", balancer, target),
 	}
-}
-
-func (s steering) drainSelf(r *http.Request) (any, error) {
-	deadline, err := duration("deadline", r.FormValue("deadline"))
-	if err != nil {
-		return nil, err
-	}
-	force, _ := strconv.ParseBool(r.FormValue("force"))
-	return s.change(r, "drain", func() (api.Done, error) {
-		return api.Done{Text: "the member gets no new clients"}, s.o.Steering.Drain(deadline, force)
-	})
-}
-
-func (s steering) undrainSelf(r *http.Request) (any, error) {
-	return s.change(r, "undrain", func() (api.Done, error) {
-		return api.Done{Text: "the member gets new clients again"}, s.o.Steering.Undrain()
-	})
-}
-
-func (s steering) quit(r *http.Request) (any, error) {
-	return s.change(r, "quit", func() (api.Done, error) {
-		s.o.Steering.Quit()
-		return api.Done{Text: "the member is draining and will stop"}, nil
-	})
 }

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"io/fs"
 	"log/slog"
+	"net/netip"
 	"os"
 	"path/filepath"
 	"slices"
@@ -34,6 +35,15 @@ func (l *services) hasCenter(c *conf.Service) bool {
 		return false
 	}
 	return true
+}
+
+// proxiesCenter reports whether c forwards its clients to the Command Center at kz:admin.listen.
+func (l *services) proxiesCenter(c *conf.Service) bool {
+	listen := l.cfg.Gateway.Operators.Listen
+	return listen.Port != 0 && slices.ContainsFunc(c.Connects, func(u conf.URI) bool {
+		ip, _ := netip.ParseAddr(u.Host)
+		return u.Port == listen.Port && (u.Host == listen.Host || u.Host == "localhost" || ip.IsLoopback())
+	})
 }
 
 // makeCenter makes the directory service s serve the Command Center.

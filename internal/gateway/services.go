@@ -93,7 +93,7 @@ func (l *services) drainable() []backenddrain.Backend {
 			continue
 		}
 		for _, b := range l.backendOwner(s.conf).backends.List {
-			d := backenddrain.Backend{Backend: b.Backend, Service: s.conf.Name, Transport: b.Transport()}
+			d := backenddrain.Backend{Backend: b.Backend, Service: s.conf.Name, Transport: b.Transport(), Replacements: b.Replacements}
 			if s.conf.Pool != nil {
 				d.Pool = s.conf.Pool.Service.Name
 			}

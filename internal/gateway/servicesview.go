@@ -71,6 +71,7 @@ func (l *services) service(c *conf.Service, traffic *api.Service) (s api.Service
 	case run.withdrawn.Load():
 		s.State, s.Reason = "withdrawn", "its backend is down"
 	}
+	s.ServesConsole = run.isCenter || l.proxiesCenter(c)
 	run.backends.Show(&s)
 	l.explainFailures(&s, run)
 	return s

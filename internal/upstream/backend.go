@@ -11,6 +11,7 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"time"
 
 	"github.com/kzfast/kzfast/internal/upstream/outage"
@@ -117,6 +118,48 @@ func (b *Backend) Check(ctx context.Context, timeout time.Duration) (failures ma
 	}
 	b.Probed(err)
 	return failures, err
+}
+
+// maxVerified is how many addresses of one backend [Backend.Verify] probes.
+const maxVerified = 16
+
+// Verify probes endpoints of the backend in parallel, and returns the results. A probe that has not ended when ctx is
+// done fails with [ErrNoResponse]. Only successes and errors for which [IsAbsent] is true are recorded, so a slow server
+// stays in rotation.
+func (b *Backend) Verify(ctx context.Context, endpoints []*Endpoint) map[*Endpoint]error {
+	if !b.canVerify() {
+		return nil
+	}
+	endpoints = endpoints[:min(len(endpoints), maxVerified)]
+	h, probed := &b.pool.health, make([]probeResult, len(endpoints))
+	var probes sync.WaitGroup
+	for i, e := range endpoints {
+		h.mu.Lock()
+		probed[i] = probeResult{generation: e.probe.generation, began: time.Now()}
+		h.mu.Unlock()
+		probes.Go(func() {
+			if probed[i].err = b.Probe(ctx, e.Addr); probed[i].err != nil && (ctx.Err() != nil || isConnectTimeout(probed[i].err)) {
+				probed[i].err = ErrNoResponse
+			}
+		})
+	}
+	probes.Wait()
+	results := make(map[*Endpoint]error)
+	for _, wantsPassed := range []bool{true, false} { // successes first: they show which IP family the server uses
+		for i, e := range endpoints {
+			r := probed[i]
+			if results[e] = r.err; wantsPassed && r.err == nil || !wantsPassed && IsAbsent(r.err) {
+				_ = h.record(e, r)
+			}
+		}
+	}
+	return results
+}
+
+// IsAbsent reports whether the error of a probe proves that no server can be reached at its address.
+func IsAbsent(err error) bool {
+	result := connectResultOf(err)
+	return result == refused || result == unreachable || errors.Is(err, syscall.ENOENT)
 }
 
 // Recheck probes the backend immediately, ignoring its backoff. It waits until an endpoint is up, all have failed, or

@@ -35,6 +35,8 @@ type history struct {
 	mu              sync.Mutex           // guards the fields below
 	window          outage.HealthHistory // the last minute's samples of the counters, from which the condition is derived
 	lastUsed        time.Time            // when a client or a probe was last seen; zero before the first evaluation
+	lastProbed      time.Time            // when probes last changed
+	probes          [2]uint64            // the probe counts at the latest evaluation
 	suppressedUntil time.Time
 	resolved        bool // the backend's host name has resolved at least once
 	unresolvedSince time.Time
@@ -60,6 +62,29 @@ func (h *history) current() Health {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return h.health
+}
+
+// Unchecked reports whether nothing shows that the backend works now; see [Endpoint.Unchecked].
+func (b *Backend) Unchecked() bool {
+	if b.pool == nil || b.Summary().Connections > 0 {
+		return false
+	}
+	return !slices.ContainsFunc(b.endpoints(), func(e *Endpoint) bool { return e.Up() && !e.Unchecked() })
+}
+
+// Unchecked reports whether nothing shows that the endpoint works now: it has no active health check and no open
+// connection, and neither a client nor a probe has reached it in the last minute.
+func (e *Endpoint) Unchecked() bool {
+	if e.Backend.pool.o.ActiveChecks || e.stats.Summary().Connections > 0 {
+		return false
+	}
+	return !e.hasWorked() || e.history.isIdle()
+}
+
+func (h *history) isIdle() bool {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return !h.lastUsed.IsZero() && min(time.Since(h.lastUsed), time.Since(h.lastProbed)) > trafficWindow
 }
 
 // SuppressAlarmUntil suppresses the backend's alarm until the given time, by ignoring its failures. It is for failures
@@ -135,6 +160,9 @@ func (h *history) evaluate(now time.Time, b *Backend, hasAddress bool, counts *S
 	}
 	if isFirst || used {
 		h.lastUsed = now
+	}
+	if totals.Probes != h.probes {
+		h.probes, h.lastProbed = totals.Probes, now
 	}
 	h.resolved = h.resolved || hasAddress
 	h.health = h.summarize(now, stats.Error, b.HTTP)

@@ -15,6 +15,7 @@ type Address struct {
 	Sessions int    `json:"sessions"` // open connections
 	Sent     uint64 `json:"sent"`     // connections made
 
+	Unchecked  bool            `json:"unchecked,omitempty"` // see [Target]
 	LastMinute BackEndTraffic  `json:"lastMinute,omitzero"`
 	Pinned     *PinnedSessions `json:"pinned,omitempty"`
 }
@@ -45,7 +46,7 @@ func NamesAddress(typed, uri string) bool {
 func (t *Target) Rows() []Address { return append([]Address{t.whole()}, t.Addresses...) }
 
 func (t *Target) whole() Address {
-	return Address{URI: t.URI, State: t.State, Reason: t.Reason, Sessions: t.Sessions, Sent: t.Sent, LastMinute: t.LastMinute, Pinned: t.Pinned}
+	return Address{URI: t.URI, State: t.State, Reason: t.Reason, Unchecked: t.Unchecked, Sessions: t.Sessions, Sent: t.Sent, LastMinute: t.LastMinute, Pinned: t.Pinned}
 }
 
 // hasAddress reports whether address is in the URI of the backend, or is that of its transport.

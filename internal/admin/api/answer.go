@@ -25,10 +25,16 @@ type Missing struct {
 	Reason string `json:"reason"` // with the remedy if there is one
 }
 
-// Done says what a change has done.
+// Done says what a change has done or, in a preview, what it would do.
 type Done struct {
-	Text  string `json:"text"`
-	Count int    `json:"count,omitempty"` // of sessions closed, or that would be
+	Text string `json:"text"`
+	// Details and Warnings are further sentences for people. Warnings are about harm to clients or to the operator.
+	Details  []string `json:"details,omitempty"`
+	Warnings []string `json:"warnings,omitempty"`
+	// NeedsForce says, in a preview, that the change is refused without force.
+	NeedsForce bool `json:"needsForce,omitempty"`
+
+	Count int `json:"count,omitempty"` // of sessions closed, or that would be
 	// BackEnd is the URI of the one that was changed, as the services list it.
 	BackEnd string `json:"backEnd,omitempty"`
 	// Address is set if the change applies to every backend with this host and port, or this Unix socket.

@@ -29,12 +29,13 @@ type Target struct {
 	Secure   bool   `json:"secure,omitempty"`
 	Sessions int    `json:"sessions"`         // of its member, as last told
 	Sent     uint64 `json:"sent"`             // clients that the answering member sent there
-	Reason   string `json:"reason,omitempty"` // of any other state than active
+	Reason   string `json:"reason,omitempty"` // of any other state than active, and of an unchecked backend
 
 	// Success is the share of recent clients that have succeeded at a balancer's target, from 0 to 1; nil if none are known.
 	Success *float64 `json:"success,omitempty"`
 
 	// Of a backend.
+	Unchecked  bool            `json:"unchecked,omitempty"` // it is active only because nothing has tried it lately
 	LastMinute BackEndTraffic  `json:"lastMinute,omitzero"`
 	Pinned     *PinnedSessions `json:"pinned,omitempty"`
 	Addresses  []Address       `json:"addresses,omitempty"` // if its host is a name

@@ -32,6 +32,8 @@ type Service struct {
 	Health      Health    `json:"health,omitempty"`   // "": well
 	Troubles    []string  `json:"troubles,omitempty"` // why it is not, each with its remedy
 	Failures    []Failure `json:"failures,omitempty"`
+
+	ServesConsole bool `json:"servesConsole,omitempty"` // operators reach the Command Center through it
 }
 
 // IsPool reports whether s is a named pool, which is listed as a service named pool://NAME, without accepts or traffic.

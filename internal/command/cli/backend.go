@@ -2,7 +2,6 @@ package cli
 
 import (
 	"cmp"
-	"net/http"
 	"net/url"
 	"time"
 
@@ -70,15 +69,11 @@ func (t *talk) changeBackend(b *backendTarget, action string, req backendChange)
 		return "", err
 	}
 	req.BackEnd, req.Service = b.uri, b.service
-	var done api.Done
-	if err := t.send(http.MethodPost, "backends/"+action, q, req, &done); err != nil {
+	done, err := t.act("backends/"+action, q, req)
+	if err != nil {
 		return "", err
 	}
-	if t.json {
-		err = t.printJSON(done)
-	} else {
-		t.println(clean(done.Text))
-	}
+	err = t.printDone(done)
 	t.missing(done.Missing)
 	if err == nil && len(done.Missing) > 0 {
 		err = errNo

@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"net/http"
 	"net/url"
 	"time"
 
@@ -39,6 +38,9 @@ A host and port, such as 10.0.0.7:3000 or http://10.0.0.7:3000/, is drained in e
 that uses it, also if it is one address of a DNS name. A URI with a longer path is drained
 only where it is a backend, and the output names the services that still use the server.
 
+The drain of a backend checks the backends that are left, and warns if none is known to work.
+To check first, use --dry-run, which fails if the drain would need --force.
+
 Members with a cluster key pass a drain on to those that start later. With
 kz:connect.drain.sessions keep, sticky sessions stay until --deadline; without one, --wait
 ends once they are idle for a minute.`,
@@ -50,6 +52,7 @@ ends once they are idle for a minute.`,
 		if err := target.validate(); err != nil {
 			return err
 		}
+		wait = wait && !t.isDryRun()
 		if target.uri != "" {
 			return t.drainBackend(&target, deadline, force, wait)
 		}
@@ -65,8 +68,8 @@ ends once they are idle for a minute.`,
 		if deadline > 0 {
 			how.Deadline = deadline.String()
 		}
-		var done api.Done
-		if err := t.send(http.MethodPost, "members/"+url.PathEscape(m.ID)+"/drain", nil, how, &done); err != nil {
+		done, err := t.act("members/"+url.PathEscape(m.ID)+"/drain", nil, how)
+		if err != nil {
 			return err
 		}
 		if err := t.printDone(done); err != nil || !wait {
@@ -81,6 +84,7 @@ ends once they are idle for a minute.`,
 	f.DurationVar(&deadline, "deadline", 0, "close the remaining sessions within this `duration`; 0 leaves them open")
 	f.BoolVar(&wait, "wait", false, "wait until no session is left; with kz:drain.mode finish, at most until just after the deadline")
 	f.BoolVar(&force, "force", false, "drain even the last member or backend that accepts clients")
+	c.dryRunFlag()
 	c.memberFlag(&target.member, "`member` to drain (default: the local one); with --backend: apply to this member only, or all")
 	c.backendFlags(&target, "drain this `backend`: a host and port in every service, or a URI with a path")
 	return c.Command
@@ -152,8 +156,9 @@ func newUndrain(o Options) *cobra.Command {
 		if err != nil {
 			return err
 		}
-		return t.do(http.MethodPost, "members/"+url.PathEscape(m.ID)+"/undrain", nil, nil)
+		return t.do("members/"+url.PathEscape(m.ID)+"/undrain", nil, nil)
 	})
+	c.dryRunFlag()
 	c.memberFlag(&target.member, "`member` to undrain (default: the local one); with --backend: apply to this member only, or all")
 	c.backendFlags(&target, "undrain this `backend`: a host and port in every service, or a URI with a path")
 	return c.Command

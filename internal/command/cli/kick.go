@@ -2,7 +2,6 @@ package cli
 
 import (
 	"fmt"
-	"net/http"
 	"net/url"
 	"slices"
 	"strconv"
@@ -71,6 +70,7 @@ Many clients stay away after the default close code. To have them reconnect, a f
 	f.Uint16Var(&k.code, "code", normalClosure, "close `code` for WebSockets; 1012 asks clients to reconnect")
 	f.IntVar(&k.rate, "rate", 0, "`number` of sessions to close per second; 0 closes them at once")
 	c.memberFlag(&member, "only sessions of this `member`")
+	c.dryRunFlag()
 	c.offer(filterStarts)
 	return c.Command
 }
@@ -90,7 +90,7 @@ func (t *talk) kick(filters []string, k kickFlags) error {
 		return fail(No, "no session matches")
 	case page.Matched > 1 && len(filters) == 1 && strings.HasPrefix(filters[0], "id="):
 		return fail(Usage, "%d members have a session with this id; choose one with --member", page.Matched)
-	case !k.yes:
+	case !k.yes && !t.isDryRun():
 		l := sessionTable(page.Items)
 		l.nameMembers(t.called)
 		l.write(t.cmd.ErrOrStderr(), t.colour)
@@ -99,7 +99,7 @@ func (t *talk) kick(filters []string, k kickFlags) error {
 		}
 	}
 	var done api.Done
-	if k.rate > 0 {
+	if k.rate > 0 && !t.isDryRun() {
 		done, err = t.closeGradually(filters, n, k)
 	} else {
 		done, err = t.closeSessions(map[string]any{"filter": filters, "max": n}, k.code)
@@ -113,12 +113,11 @@ func (t *talk) kick(filters []string, k kickFlags) error {
 	return t.printDone(done)
 }
 
-func (t *talk) closeSessions(request map[string]any, code uint16) (done api.Done, err error) {
+func (t *talk) closeSessions(request map[string]any, code uint16) (api.Done, error) {
 	if code != normalClosure {
 		request["code"] = code
 	}
-	err = t.send(http.MethodPost, "sessions/close", nil, request, &done)
-	return done, err
+	return t.act("sessions/close", nil, request)
 }
 
 // closeGradually closes n sessions at the rate k.rate. It selects them all first, so that a client that reconnects is
@@ -145,21 +144,4 @@ func (t *talk) closeGradually(filters []string, n int, k kickFlags) (all api.Don
 	}
 	all.Text = count(all.Count, "session") + " closed"
 	return all, nil
-}
-
-// do sends a request that changes state, and prints the result.
-func (t *talk) do(method, path string, query url.Values, body any) error {
-	var done api.Done
-	if err := t.send(method, path, query, body, &done); err != nil {
-		return err
-	}
-	return t.printDone(done)
-}
-
-func (t *talk) printDone(done api.Done) error {
-	if t.json {
-		return t.printJSON(done)
-	}
-	t.println(clean(done.Text))
-	return nil
 }

@@ -168,7 +168,11 @@ default level. Levels are debug, info, warn and error; default resets a logger.
 		if ttl > 0 {
 			change["ttl"] = ttl.String()
 		}
-		return t.do(http.MethodPut, "levels", q, change)
+		var done api.Done
+		if err := t.send(http.MethodPut, "levels", q, change, &done); err != nil {
+			return err
+		}
+		return t.printDone(done)
 	})
 	c.Flags().DurationVar(&ttl, "for", 0, "restore the previous level after this `duration`; 0 keeps the new one")
 	c.memberFlag(&member, "apply to this `member`")

@@ -46,11 +46,13 @@ func (b *BackEnd) target() api.Target {
 	whole := b.whole()
 	t := api.Target{URI: whole.name, Transport: b.Transport(), Sessions: int(whole.counted.Connections), Sent: whole.counted.Connects[outage.OK]}
 	t.State, t.Reason = whole.state()
+	t.Unchecked = t.Reason == uncheckedReason
 	var sum upstream.Traffic
 	relayed := b.Relayed()
 	add := func(row api.Address, addr netip.AddrPort) {
 		b.addRelayed(&row, relayed[addr])
 		delete(relayed, addr)
+		row.Unchecked = row.Reason == uncheckedReason
 		if row.Pinned != nil && whole.drained {
 			t.Pinned = cmp.Or(t.Pinned, &api.PinnedSessions{Until: row.Pinned.Until})
 			t.Pinned.Requests += row.Pinned.Requests

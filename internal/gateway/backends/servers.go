@@ -74,6 +74,7 @@ type server struct {
 	avoided string // why new clients avoid it, or ""
 
 	drained, untested, inRotation bool
+	unchecked                     bool // nothing shows that it works now
 }
 
 // whole returns the state of b as a single server, without distinguishing its addresses.
@@ -82,7 +83,7 @@ func (b *BackEnd) whole() server {
 	takesClients := len(current) == 0 || slices.ContainsFunc(current, func(e *upstream.Endpoint) bool { return !e.Drained() })
 	return server{
 		BackEnd: b, name: b.ListedAs(), health: b.Health(), counted: b.stats(), avoided: avoidance(current...),
-		drained: b.Drained() || !takesClients, untested: b.Untested(), inRotation: b.InRotation(),
+		drained: b.Drained() || !takesClients, untested: b.Untested(), inRotation: b.InRotation(), unchecked: b.Unchecked(),
 	}
 }
 
@@ -90,7 +91,7 @@ func (b *BackEnd) whole() server {
 func (b *BackEnd) replica(e *upstream.Endpoint) server {
 	return server{
 		BackEnd: b, name: b.AddressURI(e.Addr) + " of " + b.carrier.Host, health: e.Health(), counted: e.Summary(), avoided: avoidance(e),
-		drained: e.Drained(), untested: e.Untested(), inRotation: e.InRotation(),
+		drained: e.Drained(), untested: e.Untested(), inRotation: e.InRotation(), unchecked: e.Unchecked(),
 	}
 }
 
@@ -127,6 +128,8 @@ func (v server) takesClients() bool {
 	return !v.drained && !v.lacksTunnel() && v.health.Condition != outage.Down
 }
 
+const uncheckedReason = "unchecked: no client or health check has tried it lately"
+
 // state returns the state of the server for the API.
 func (v server) state() (state, reason string) {
 	switch h := v.health; {
@@ -146,6 +149,8 @@ func (v server) state() (state, reason string) {
 		return "avoided", v.avoided
 	case v.untested:
 		return "untested", "its first health check has not ended"
+	case v.unchecked: // The state stays "active" for scripts, since the server is in rotation.
+		return "active", uncheckedReason
 	}
 	return "active", ""
 }

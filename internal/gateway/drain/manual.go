@@ -3,10 +3,12 @@ package drain
 import (
 	"context"
 	"errors"
+	"fmt"
 	"sync"
 	"time"
 
 	"github.com/kzfast/kzfast/balance"
+	"github.com/kzfast/kzfast/internal/admin/api"
 	"github.com/kzfast/kzfast/internal/gateway/listeners/accept"
 	"github.com/kzfast/kzfast/internal/gateway/members"
 	wire "github.com/kzfast/kzfast/internal/gateway/reload/upgrade/gateway"
@@ -51,13 +53,10 @@ func (d *Drainer) Drain(deadline time.Duration, force bool) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.cancel != nil {
-		return errors.New("the member is already draining")
+		return errAlreadyDraining
 	}
-	if ready, _ := d.AvailableMembers(); ready == 0 && !force {
-		return errors.New("no other member accepts clients, so they would be rejected; use --force to drain anyway")
-	}
-	if err := d.target.Running().Relayed.CheckDrain(); err != nil && !force {
-		return err
+	if err := d.objection(); err != nil && !force {
+		return fmt.Errorf("%w; use --force to drain anyway", err)
 	}
 	d.o.Log.Info("drain begun", "sessions", d.target.OpenSessions(), "deadline", deadline.String())
 	order := wire.Drain{Began: time.Now(), Finishes: d.LetsCallsFinish(), MayClosePorts: !force}
@@ -69,6 +68,28 @@ func (d *Drainer) Drain(deadline time.Duration, force bool) error {
 	}
 	d.beginManual(order)
 	return nil
+}
+
+var errAlreadyDraining = errors.New("the member is already draining")
+
+// objection returns why a drain needs force, or nil.
+func (d *Drainer) objection() error {
+	if ready, _ := d.AvailableMembers(); ready == 0 {
+		return errors.New("no other member accepts clients, so they would be rejected")
+	}
+	return d.target.Running().Relayed.CheckDrain()
+}
+
+// PlanDrain returns what [Drainer.Drain] would do now, and an error if it would fail even with force.
+func (d *Drainer) PlanDrain(deadline time.Duration) (api.DrainPlan, error) {
+	plan := api.DrainPlan{Finishes: d.LetsCallsFinish(), Linger: d.Linger(deadline), Timeout: d.target.Running().Config.Gateway.DrainTimeout}
+	if err := d.objection(); err != nil {
+		plan.Objection = err.Error()
+	}
+	if d.IsDraining() {
+		return plan, errAlreadyDraining
+	}
+	return plan, nil
 }
 
 // LetsCallsFinish reports whether kz:drain.mode is "finish", in which sessions stay open for as long as the deadline

@@ -97,14 +97,19 @@ func (d *Drains) drain(s subject, deadline time.Duration, force bool) error {
 	return nil
 }
 
-// hasAlternative reports whether the service has a healthy server that accepts clients, other than those in leaving. A
-// server that is reachable only through another member counts too.
-func (d *Drains) hasAlternative(service string, leaving []match) bool {
-	isOut := func(e *upstream.Endpoint) bool {
+// drainedOrIn returns a function that reports whether an endpoint is drained, or is among those in leaving.
+func drainedOrIn(leaving []match) func(*upstream.Endpoint) bool {
+	return func(e *upstream.Endpoint) bool {
 		return e.Drained() || slices.ContainsFunc(leaving, func(m match) bool {
 			return m.BackendState == e.Backend.BackendState && (!m.addr.IsValid() || m.addr == e.Addr)
 		})
 	}
+}
+
+// hasAlternative reports whether the service has a healthy server that accepts clients, other than those in leaving. A
+// server that is reachable only through another member counts too.
+func (d *Drains) hasAlternative(service string, leaving []match) bool {
+	isOut := drainedOrIn(leaving)
 	return slices.ContainsFunc(d.backends, func(b Backend) bool {
 		if b.Service != service {
 			return false

@@ -5,6 +5,7 @@
 //
 //	orders.go    the bounded sets of orders, and how two of them merge
 //	commands.go  what operators do
+//	fallbacks.go what a drain leaves to each service
 //	apply.go     from orders to the state of the pools
 //	pools.go     keeping the drain of a named pool as its services come and go
 //	evict.go     closing clients by a deadline
@@ -15,12 +16,14 @@
 package backenddrain
 
 import (
+	"context"
 	"log/slog"
 	"net/netip"
 	"sync"
 	"time"
 
 	"github.com/kzfast/kzfast/cluster"
+	"github.com/kzfast/kzfast/internal/admin/api"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/upstream"
 	"github.com/kzfast/kzfast/internal/util/panics"
@@ -37,6 +40,9 @@ type Backend struct {
 	Transport  string                      // Transport is the address that is dialed, if ListedAs has another.
 	AddressURI func(netip.AddrPort) string // AddressURI returns the URI of one address, or "" if the backend cannot have it.
 	CloseIdle  func()                      // CloseIdle closes the service's idle connections to drained endpoints.
+
+	// Replacements returns the backend's servers other than those that are out, after a probe if that is allowed.
+	Replacements func(ctx context.Context, isOut func(*upstream.Endpoint) bool, mayProbe bool) []api.Replacement
 }
 
 // Options holds the dependencies of [Drains].

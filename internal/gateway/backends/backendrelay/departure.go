@@ -41,7 +41,7 @@ func (all *Services) CheckDrain() error {
 			cutOff = []string{"another member"}
 		}
 		if slices.Sort(cutOff); len(cutOff) > 0 {
-			return fmt.Errorf("only this member reaches the backends of service %s, and it relays for %s, so all clients would be rejected; use --force to drain anyway",
+			return fmt.Errorf("only this member reaches the backends of service %s, and it relays for %s, so all clients would be rejected",
 				s.Config.Name, strings.Join(cutOff, ", "))
 		}
 	}

@@ -2,8 +2,9 @@
 
 import { html, useState } from '../html.js';
 import { Answer, Card, Empty, Find, Head, Member, Share, State, Table, Trouble, matches, sentence } from '../parts.js';
-import { ask, change, path, useAnswer } from '../api.js';
-import { act, confirm } from '../dialog.js';
+import { confirmAction, send } from '../action.js';
+import { ask, path, useAnswer } from '../api.js';
+import { act } from '../dialog.js';
 import { count, percent, success } from '../format.js';
 import { colourOf, live, mayChange, nameOf } from '../live.js';
 import { amend, to } from '../route.js';
@@ -24,23 +25,14 @@ export function Balancer({ route }) {
 
 function URI({ of: b, reload }) {
   const sent = b.targets.reduce((n, t) => n + t.sent, 0), active = b.targets.filter((t) => t.state === 'active').length;
-  const steer = async (t, what) => {
-    const done = await change('POST', `balancer/targets/${what}`, { balancer: b.uri, target: t.uri });
-    reload();
-    return done;
-  };
-  const disable = (t) => confirm({
-    title: 'Disable this target?',
-    button: 'Disable',
-    danger: active < 2,
-    body: () => html`<p><code>${t.uri}</code> gets no new clients from <code>${b.uri}</code>. Open sessions are not affected.</p>
-      ${t.state === 'active' && active < 2 && html`<p class="trouble">It is the last active target: new clients will be refused.</p>`}`,
-    run: () => steer(t, 'disable'),
-  });
+  const request = (t, what) => ({ where: `balancer/targets/${what}`, body: { balancer: b.uri, target: t.uri } });
+  const disable = (t) => confirmAction({ title: 'Disable this target?', button: 'Disable', request: () => request(t, 'disable'), after: reload });
+  const hasLastResort = b.targets.some((t) => ['suspect', 'ejected'].includes(t.state));
   return html`
     <${Card} title=${html`<code>${b.uri}</code>`} kind=${active ? '' : 'bad'} data-test="balancer" data-uri=${b.uri}
       note=${b.policy && html`Policy: ${b.policy}${b.affinity && html` · Session affinity: ${b.affinity}`}`}>
-      ${active === 0 && html`<div class="trouble" role="alert"><strong>No target takes clients.</strong> <span>Clients of this address are refused. ${b.reason ? sentence(b.reason) : `Start a member that offers this service${b.targets.length ? ', or enable a target below' : ''}.`}</span></div>`}
+      ${active === 0 && hasLastResort && html`<div class="trouble" role="alert"><strong>No target is active.</strong> <span>Clients may be sent to a target that fails them.</span></div>`}
+      ${active === 0 && !hasLastResort && html`<div class="trouble" role="alert"><strong>No target takes clients.</strong> <span>Clients of this address are refused. ${b.reason ? sentence(b.reason) : `Start a member that offers this service${b.targets.length ? ', or enable a target below' : ''}.`}</span></div>`}
       ${b.targets.length > 0 && html`<${Table} label=${`Targets of ${b.uri}`} rows=${b.targets} keyOf=${(t) => `${t.member} ${t.uri}`} columns=${[
         { name: 'Target', by: (t) => t.uri, kind: 'title', show: (t) => html`<code>${t.uri}</code>` },
         { name: 'Member', by: (t) => t.member ?? '', show: (t) => t.member && html`<${Member} id=${t.member} />` },
@@ -49,7 +41,7 @@ function URI({ of: b, reload }) {
         { name: 'Success', num: true, by: (t) => t.success, show: (t) => success(t.success) },
         { name: 'Clients routed', by: (t) => t.sent, show: (t) => html`<${Share} of=${sent && t.sent / sent} colour=${colourOf(t.member)} text=${`${percent(sent ? t.sent / sent : 0)} · ${count(t.sent)}`} />` },
         mayChange() && { name: 'Actions', quiet: true, head: html`<span class="hidden">Actions</span>`, kind: 'actions', show: (t) => (t.state === 'disabled'
-          ? html`<button type="button" class="quiet" data-test="enable" onClick=${() => act(() => steer(t, 'enable'))}>Enable</button>`
+          ? html`<button type="button" class="quiet" data-test="enable" onClick=${() => act(() => send(request(t, 'enable')).finally(reload))}>Enable</button>`
           : html`<button type="button" class="quiet" data-test="disable" onClick=${() => disable(t)}>Disable</button>`) },
       ]} />`}
       <details class="explain"><summary data-test="explain">Explain routing: which target would a client get?</summary><${Explain} balancer=${b} /></details>

@@ -2,8 +2,9 @@
 
 import { html } from '../html.js';
 import { Ago, Answer, Card, Choice, Empty, Find, Head, Member, State, Table, matches } from '../parts.js';
-import { change, path, useAnswer } from '../api.js';
-import { act, confirm } from '../dialog.js';
+import { confirmAction, send } from '../action.js';
+import { path, useAnswer } from '../api.js';
+import { act } from '../dialog.js';
 import { bytes, count, many } from '../format.js';
 import { conditionOf, mayChange, memberOf, nameOf } from '../live.js';
 import { amend, to } from '../route.js';
@@ -122,23 +123,14 @@ const kinds = (k) => Object.entries(k).filter(([, n]) => n).map(([kind, n]) => `
 // Buttons start and stop a service on one member, or on all. A meeting place cannot be stopped.
 function Buttons({ name, of, member, reload }) {
   if (!mayChange() || of[0].type === 'reverse') return null;
-  const steer = async (what) => {
-    const done = await change('POST', path(['services', name, what], { member }));
-    reload();
-    return done;
-  };
+  const request = (what) => ({ where: path(['services', name, what], { member }) });
   const where = member === 'all' ? (of.length > 1 ? 'on all members' : '') : `on ${nameOf(memberOf(member) ?? { id: member })}`;
-  const open = sum(of, (s) => all(s.sessions));
-  const ask = (what, word) => confirm({
-    title: `${word} ${name} ${where}?`,
-    button: word,
-    danger: what === 'stop',
-    body: () => html`<p>${open ? html`<b>${many(open, 'session')}</b> of this service will be closed.` : 'No session is open.'} ${what === 'stop' ? 'Until it is started again, new clients go to members that still run it, or are refused.' : 'Clients can reconnect immediately.'}</p>`,
-    run: () => steer(what),
+  const ask = (what, word) => confirmAction({
+    title: `${word} ${name} ${where}`.trim() + '?', button: word, danger: what === 'stop', request: () => request(what), after: reload,
   });
   const stopped = of.every((s) => s.state === 'stopped');
   return html`
-    ${of.some((s) => s.state === 'stopped') && html`<button type="button" class="quiet" data-test="start" onClick=${() => act(() => steer('start'))}>Start</button>`}
+    ${of.some((s) => s.state === 'stopped') && html`<button type="button" class="quiet" data-test="start" onClick=${() => act(() => send(request('start')).finally(reload))}>Start</button>`}
     ${!stopped && html`<button type="button" class="quiet" data-test="restart" onClick=${() => ask('restart', 'Restart')}>Restart</button>
       <button type="button" class="quiet risky" data-test="stop" onClick=${() => ask('stop', 'Stop')}>Stop</button>`}`;
 }

@@ -1,0 +1,173 @@
+package admin
+
+import (
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/kzfast/kzfast/internal/admin/access"
+	"github.com/kzfast/kzfast/internal/admin/api"
+)
+
+func (s steering) drain(r *http.Request) (any, error) {
+	var how struct {
+		Deadline string `json:"deadline,omitempty"`
+		Force    bool   `json:"force,omitempty"`
+	}
+	if err := api.ReadBody(r, &how); err != nil {
+		return nil, err
+	}
+	deadline, err := duration("deadline", how.Deadline)
+	if err != nil {
+		return nil, err
+	}
+	return s.steer(r, how, s.drainAction(deadline, how.Force))
+}
+
+func (s steering) drainSelf(r *http.Request) (any, error) {
+	deadline, err := duration("deadline", r.FormValue("deadline"))
+	if err != nil {
+		return nil, err
+	}
+	force, _ := strconv.ParseBool(r.FormValue("force"))
+	return s.perform(r, s.drainAction(deadline, force))
+}
+
+func (s steering) undrain(r *http.Request) (any, error)     { return s.steer(r, nil, s.undrainAction()) }
+func (s steering) undrainSelf(r *http.Request) (any, error) { return s.perform(r, s.undrainAction()) }
+
+func (s steering) shutdown(r *http.Request) (any, error) {
+	return s.steer(r, nil, s.shutdownAction(r, "shut down"))
+}
+
+func (s steering) quit(r *http.Request) (any, error) {
+	return s.perform(r, s.shutdownAction(r, "quit"))
+}
+
+// steer changes the member that the path names.
+func (s steering) steer(r *http.Request, body any, a action) (any, error) {
+	self, others, err := s.find(r, r.PathValue("id"))
+	if err != nil {
+		return nil, err
+	}
+	return s.changeOn(r, self, others, body, a)
+}
+
+func (s steering) drainAction(deadline time.Duration, force bool) action {
+	name := "drain"
+	if deadline > 0 {
+		name = fmt.Sprintf("drain within %v", deadline)
+	}
+	return described(name, func() (api.Done, error) {
+		plan, err := s.o.Steering.PlanDrain(deadline)
+		done := s.describeDeparture(plan)
+		done.Text = "the member gets no new clients; " + describeDrain(deadline, plan.Finishes)
+		done.LetsCallsFinish, done.NeedsForce = plan.Finishes, plan.Objection != ""
+		if plan.Finishes {
+			done.LingerMs = plan.Linger.Milliseconds()
+		}
+		if deadline == 0 {
+			done.Details = append(done.Details, "without a deadline, sessions that do not move stay until they end")
+		}
+		if plan.Linger > 0 {
+			done.Details = append(done.Details, fmt.Sprintf("clients that still arrive are served for another %v, so that load balancers can notice the drain", plan.Linger.Round(time.Second/10)))
+		}
+		return done, err
+	}, func() error { return s.o.Steering.Drain(deadline, force) })
+}
+
+// describeDrain says what becomes of the clients of a draining member.
+func describeDrain(deadline time.Duration, letsFinish bool) string {
+	switch {
+	case deadline == 0 && letsFinish:
+		return "its current clients move if they can, except resumable sessions"
+	case deadline == 0:
+		return "its current clients move if they can"
+	case letsFinish:
+		return fmt.Sprintf("its clients move or finish, and the rest are closed shortly before the deadline of %v", deadline)
+	}
+	return fmt.Sprintf("its sessions are closed after %v at the latest, starting now", deadline) // scripts match its beginning
+}
+
+// describeDeparture says how many clients this member has, and who can take them.
+func (s steering) describeDeparture(plan api.DrainPlan) (done api.Done) {
+	done.Details = []string{"the member has " + count(s.o.Members.Self().Sessions)}
+	if plan.Objection != "" {
+		done.Warnings = []string{plan.Objection}
+	} else if ids := s.availablePeers(); len(ids) > 0 {
+		done.Details = append(done.Details, "clients can go to "+s.nameMembers(ids))
+	}
+	return done
+}
+
+// availablePeers returns the IDs of the other members that are up and linked and, if there are balancers, have an
+// active target.
+func (s steering) availablePeers() (ids []string) {
+	balancers, hasTarget := s.o.Balancer.Balancers(), make(map[string]bool)
+	for _, b := range balancers {
+		for _, t := range b.Targets {
+			hasTarget[t.Member] = hasTarget[t.Member] || t.State == "active"
+		}
+	}
+	for _, m := range s.o.Members.Others() {
+		if m.State == api.Up && m.Linked && (len(balancers) == 0 || hasTarget[m.ID]) {
+			ids = append(ids, m.ID)
+		}
+	}
+	slices.Sort(ids)
+	return ids
+}
+
+func (s steering) undrainAction() action {
+	return described("undrain", func() (done api.Done, err error) {
+		if s.o.Members.Self().State != api.Draining {
+			err = errors.New("the member is not draining")
+		}
+		return api.Done{Text: "the member gets new clients again"}, err
+	}, s.o.Steering.Undrain)
+}
+
+func (s steering) shutdownAction(r *http.Request, name string) action {
+	return described(name, func() (api.Done, error) {
+		plan, _ := s.o.Steering.PlanDrain(0) // a member that is draining can be shut down
+		done := s.describeDeparture(plan)
+		done.Text = tense(r, "the member will drain and stop", "the member is draining and will stop")
+		done.Details = append(done.Details,
+			fmt.Sprintf("its sessions are closed within the kz:drain.timeout of %v", plan.Timeout),
+			"it can be started again only on its host, by hand or by a supervisor")
+		if access.Operator(r.Context()).Via != api.ViaMember {
+			done.Warnings = append(done.Warnings, "you are connected to this member, and lose that connection when it stops")
+		}
+		return done, nil
+	}, func() error { s.o.Steering.Quit(); return nil })
+}
+
+// forget drops a failed member from every member's list.
+func (s steering) forget(r *http.Request) (any, error) {
+	_, others, err := s.scope(r, "all")
+	if err != nil {
+		return nil, err
+	}
+	id := ""
+	for _, m := range append(s.o.Members.Others(), s.o.Members.Self()) {
+		switch {
+		case !m.Is(r.PathValue("id")):
+		case m.Alive():
+			return nil, &api.Problem{Status: http.StatusConflict, Title: "member " + m.Title() + " is running: only a member that has failed or left can be forgotten"}
+		default:
+			id = m.ID
+		}
+	}
+	if id == "" {
+		return nil, &api.Problem{Status: http.StatusNotFound, Title: "there is no member " + r.PathValue("id")}
+	}
+	return s.changeOn(r, true, others, nil, described("forget member "+id, func() (api.Done, error) {
+		return api.Done{
+			Text:    "member " + id + tense(r, " will be", " is") + " forgotten",
+			Details: []string{"it leaves the list of members together with its alarm, and reappears if it rejoins"},
+		}, nil
+	}, func() error { return s.o.Steering.Forget(id) }))
+}

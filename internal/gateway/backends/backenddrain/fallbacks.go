@@ -1,0 +1,67 @@
+package backenddrain
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/kzfast/kzfast/internal/admin/api"
+	"github.com/kzfast/kzfast/internal/upstream"
+)
+
+const (
+	checkTime = 700 * time.Millisecond // checkTime is how long CheckFallbacks waits for its probes.
+	maxProbed = 32                     // maxProbed is how many backends it probes, since each probe takes a file descriptor.
+)
+
+// CheckFallbacks returns what is left to each service or pool on this member without the backend uri, which may be
+// drained already. It probes the other backends where that is safe, and changes no drain.
+func (d *Drains) CheckFallbacks(ctx context.Context, uri, service string) []api.Fallback {
+	d.mu.Lock()
+	backends := d.backends
+	leaving, _ := d.existing(subject{uri, service}) // An unknown backend leaves no service.
+	d.mu.Unlock()
+
+	ctx, cancel := context.WithTimeout(ctx, checkTime)
+	defer cancel()
+	owners, isOut := oneForEachPool(leaving), drainedOrIn(leaving)
+	found := make([][]api.Replacement, len(backends))
+	var checks sync.WaitGroup
+	started := 0
+	for i, b := range backends {
+		if slices.ContainsFunc(owners, func(m match) bool { return m.Service == b.Service }) {
+			started++
+			mayProbe := started <= maxProbed
+			checks.Go(func() { found[i] = b.Replacements(ctx, isOut, mayProbe) })
+		}
+	}
+	checks.Wait()
+
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	list := make([]api.Fallback, len(owners))
+	for i, m := range owners {
+		f := api.Fallback{Service: cmp.Or(m.Pool, m.Service), NeedsForce: !d.hasAlternative(m.Service, leaving)}
+		for j, b := range backends {
+			if b.Service == m.Service {
+				f.Servers, f.CanRelay = append(f.Servers, found[j]...), f.CanRelay || b.CanRelayWithout(isOut)
+			}
+		}
+		list[i] = f
+	}
+	return list
+}
+
+// oneForEachPool returns the first match of each service, but only one for all the services that share their backends.
+func oneForEachPool(all []match) (list []match) {
+	services, states := make(map[string]bool), make(map[*upstream.BackendState]bool)
+	for _, m := range all {
+		if !services[m.Service] && !states[m.BackendState] {
+			list = append(list, m)
+		}
+		services[m.Service], states[m.BackendState] = true, true
+	}
+	return list
+}
