@@ -90,7 +90,7 @@ func TestWithChromiumConsoleSurvivesItsMember(t *testing.T) {
 	first.Start()
 	other := connect()
 	chrome.Until(t, ctx, servedBy(first)+" && "+canConfirm)
-	chrome.Do(t, ctx, "confirm", chromedp.Click("[data-test=confirm]"))
+	chrome.Do(t, ctx, "confirm", chromedp.Click("[data-test=confirm]:enabled"))
 	chrome.Until(t, ctx, `document.querySelector('dialog [role=alert], [data-test=note] p')`)
 	if err := other.Echo("hello"); err != nil {
 		t.Errorf("the dialog has closed another client's session: %v", err)

@@ -84,8 +84,11 @@ func (s *others) mergeSentences(replies []reply[api.Done], of func(api.Done) []s
 		}
 	}
 	for i, text := range sentences {
-		if len(speakers[text]) < len(replies) {
-			sentences[i] = "on " + s.nameMembers(speakers[text]) + ", " + text
+		if len(speakers[text]) == len(replies) {
+			continue
+		}
+		if names := s.nameMembers(speakers[text]); !strings.HasPrefix(text, names+" ") {
+			sentences[i] = "on " + names + ", " + text
 		}
 	}
 	return sentences

@@ -57,7 +57,7 @@ func (s steering) describeServiceChange(what, name string) (done api.Done, err e
 		return done, nil
 	}
 	if n := int(service.Sessions.Total()); n > 0 {
-		done.Details = append(done.Details, "this closes "+count(n)+" on "+self.Title())
+		done.Details = append(done.Details, self.Title()+" closes "+count(n))
 	}
 	if what == "restart" {
 		return done, nil

@@ -1,12 +1,13 @@
 // The dialog before an action. What it says about the action comes from the gateway's preview of the same request.
 
 import { html, useEffect, useRef } from './html.js';
-import { change } from './api.js';
+import { change, unreachable } from './api.js';
 import { confirm } from './dialog.js';
+import { isConnected } from './live.js';
 import { Missing, Trouble, sentence } from './parts.js';
 
 /**
- * @typedef {{ text: string, details?: string[], warnings?: string[], count?: number, missing?: object[] }} Done
+ * @typedef {{ text: string, details?: string[], warnings?: string[], count?: number, down?: boolean, missing?: { member: string, reason: string }[] }} Done
  * @typedef {{ method?: string, where: string, body?: object }} Request
  * @typedef {{ key: string, done?: Done, error?: Error }} Preview key identifies the request
  * @typedef {{ force?: boolean, preview?: Preview, [choice: string]: any }} Options
@@ -18,21 +19,25 @@ const RETRY_MS = 3000;
 /** @param {Request} request @returns {Promise<Done>} */
 export const send = ({ method = 'POST', where, body }) => change(method, where, body);
 
-/** Stores the preview of request in the options, and tries again if that fails. @param {Request} request @param {Form['set']} set */
+/**
+ * Stores the preview of request in the options. It asks again after a failure, and after a lost connection.
+ * @param {Request} request
+ * @param {Form['set']} set
+ */
 function usePreview(request, set) {
   const key = JSON.stringify(request), latestSet = useRef(set);
   latestSet.current = set;
   useEffect(() => {
     let isCurrent = true, timer = 0;
     const load = async () => {
-      const result = await send({ ...request, where: `preview/${request.where}` }).then((done) => ({ done }), (error) => ({ error }));
+      const result = await send({ ...request, where: `preview/${request.where}` }).then((done) => ({ done }), (error) => ({ error: error.status ? error : unreachable() }));
       if (!isCurrent) return;
       latestSet.current({ preview: { key, ...result }, ...('done' in result && { force: false }) });
       if ('error' in result) timer = setTimeout(load, RETRY_MS);
     };
     load();
     return () => { isCurrent = false; clearTimeout(timer); };
-  }, [key]);
+  }, [key, isConnected()]);
 }
 
 /** @param {{ of?: Preview }} props */
@@ -57,7 +62,7 @@ function Consequences({ of: preview }) {
  * @param {string} action.button
  * @param {boolean} [action.danger]
  * @param {Options} [action.options] the initial choices
- * @param {(form: Form) => any} [action.choices] shows the inputs that change the options
+ * @param {(form: Form) => any} [action.choices] shows what the action applies to, and the inputs that change the options
  * @param {(options: Options, previewed?: Done) => Request} action.request
  * @param {(previewed?: Done) => boolean} [action.ready]
  * @param {() => void} [action.after] is called when the action has succeeded

@@ -1,8 +1,8 @@
 // Questions before a change, and the sentence that says what it did.
 
 import { html, useEffect, useRef, useState } from './html.js';
-import { isConnected } from './live.js';
-import { Trouble } from './parts.js';
+import { isConnected, memberOf, nameOf } from './live.js';
+import { Trouble, sentence } from './parts.js';
 
 let showDialog = () => {}, showNote = () => {};
 
@@ -13,7 +13,7 @@ let showDialog = () => {}, showNote = () => {};
 export const confirm = (question) => showDialog({ options: {}, ...question });
 
 /** Says what has been done. */
-export const note = (text, bad = false) => showNote({ text, bad, at: Date.now() });
+const note = (text, bad = false) => showNote({ text, bad, at: Date.now() });
 
 /** Does something that needs no question, and says what came of it. */
 export async function act(run) {
@@ -24,9 +24,11 @@ export async function act(run) {
   }
 }
 
+/** Shows the gateway's account of an action. @param {import('./action.js').Done} [done] */
 function told(done) {
-  const missing = (done?.missing ?? []).map((m) => `Not on ${m.member}: ${m.reason}`);
-  if (done?.text) note([`${done.text[0].toUpperCase()}${done.text.slice(1)}.`.replace('..', '.'), ...missing].join(' '), missing.length > 0);
+  if (!done?.text) return;
+  const problems = [...(done.warnings ?? []), ...(done.missing ?? []).map((m) => `Not done on ${nameOf(memberOf(m.member) ?? { id: m.member })}: ${m.reason}`)];
+  note([done.text, ...problems].map(sentence).join(' '), problems.length > 0 || done.down);
 }
 
 export function Dialogs() {

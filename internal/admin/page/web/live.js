@@ -277,7 +277,6 @@ export const memberOf = (id) => live.cluster?.members.find((m) => m.id === id ||
 export const stateOf = (m) => (m.paused ? 'paused' : m.silent && !m.linked && m.state !== 'failed' ? 'ejected' : m.state);
 /** How a service does: its state, and if it takes clients how well. */
 export const conditionOf = (s) => (s.state === 'up' && s.health ? s.health : s.state);
-export const takesClients = (m) => m.state === 'up' || m.state === 'full';
 
 const colours = new Map();
 /** The colour of a member, the same on all pages for as long as the page is open. */

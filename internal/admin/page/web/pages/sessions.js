@@ -2,8 +2,9 @@
 
 import { html, useEffect, useRef, useState } from '../html.js';
 import { Ago, Answer, Card, Empty, Head, Member, Table } from '../parts.js';
-import { change, download, path, useAnswer } from '../api.js';
-import { act, confirm, note } from '../dialog.js';
+import { confirmAction } from '../action.js';
+import { download, path, useAnswer } from '../api.js';
+import { act } from '../dialog.js';
 import { FIELDS, needsValue, read, say, wordOf, write } from '../filter.js';
 import { bytes, clock, count, list, many } from '../format.js';
 import { live, mayChange, memberOf, nameOf } from '../live.js';
@@ -82,47 +83,38 @@ function All({ rows, chosen, choose }) {
 
 // ---- closing
 
-const closeOne = (s, reload) => confirm({
+const closeOne = (s, reload) => confirmAction({
   title: `Close the session of ${who(s)}?`,
   button: 'Close session',
   danger: true,
-  body: () => html`<p>The client at <code>${s.client}</code> loses its connection to <b>${s.service}</b> on <b>${memberName(s.member)}</b>. Most clients reconnect automatically.</p>`,
-  run: async () => { const done = await change('DELETE', path(['sessions', s.member, s.id])); reload(); return done; },
+  choices: () => html`<p>The client at <code>${s.client}</code>, at <b>${s.service}</b> on <b>${memberName(s.member)}</b>.</p>`,
+  request: () => ({ method: 'DELETE', where: path(['sessions', s.member, s.id]) }),
+  after: reload,
 });
 
 function closeChosen(sessions, after) {
   const ids = {};
   for (const s of sessions) (ids[s.member] ??= []).push(s.id);
-  confirm({
+  confirmAction({
     title: `Close ${many(sessions.length, 'session')}?`,
     button: 'Close them',
     danger: true,
-    body: () => html`<p>The sessions of ${list([...new Set(sessions.map(who))].slice(0, 5))}${sessions.length > 5 && ' and others'}. Most clients reconnect automatically.</p>`,
-    run: async () => { const done = await change('POST', 'sessions/close', { ids }); after(); return done; },
+    choices: () => html`<p>The sessions of ${list([...new Set(sessions.map(who))].slice(0, 5))}${sessions.length > 5 && ' and others'}.</p>`,
+    request: () => ({ where: 'sessions/close', body: { ids } }),
+    after,
   });
 }
 
-// closeMatching asks the cluster how many there are before it asks the operator.
-async function closeMatching(filter, reload) {
-  let matching;
-  try {
-    matching = await change('POST', 'sessions/close', { filter, dryRun: true });
-  } catch (e) {
-    note([e.message, e.detail].join(' '), true);
-    return;
-  }
-  const n = matching.count ?? 0;
-  confirm({
-    title: `Close ${many(n, 'session')}?`,
-    button: `Close ${count(n)}`,
-    danger: true,
-    ready: () => n > 0,
-    body: () => html`
-      ${filter.length ? html`<p>All sessions with</p><ul>${filter.map((f) => html`<li key=${f}>${say(f, memberName)}</li>`)}</ul>` : html`<p class="trouble"><strong>This closes every session in the cluster.</strong></p>`}
-      <p>Most clients reconnect automatically.</p>`,
-    run: async () => { const done = await change('POST', 'sessions/close', { filter, max: n }); reload(); return done; },
-  });
-}
+// closeMatching closes at most as many sessions as the preview has counted.
+const closeMatching = (filter, reload) => confirmAction({
+  title: 'Close these sessions?',
+  button: 'Close them',
+  danger: true,
+  choices: () => filter.length > 0 && html`<p>All sessions with</p><ul>${filter.map((f) => html`<li key=${f}>${say(f, memberName)}</li>`)}</ul>`,
+  request: (_, previewed) => ({ where: 'sessions/close', body: { filter, max: previewed?.count } }),
+  ready: (previewed) => previewed?.count > 0,
+  after: reload,
+});
 
 // ---- filters
 
