@@ -4,7 +4,7 @@ import (
 	"reflect"
 	"time"
 
-	"github.com/kzfast/kzfast/internal/session/emulation"
+	"github.com/kzfast/kzfast/internal/session/streaming"
 	"github.com/kzfast/kzfast/wsproto/wse"
 )
 
@@ -12,27 +12,27 @@ import (
 
 const detachTimeout = time.Minute
 
-func emulatedSockets(w *Worker) map[wse.ID]*emulation.WebSocket {
-	m := make(map[wse.ID]*emulation.WebSocket)
+func emulatedSockets(w *Worker) map[wse.ID]*streaming.WebSocket {
+	m := make(map[wse.ID]*streaming.WebSocket)
 	for c := range w.All() {
-		if s, ok := c.(*emulation.WebSocket); ok {
+		if s, ok := c.(*streaming.WebSocket); ok {
 			m[s.ID] = s
 		}
 	}
 	return m
 }
 
-func eventStreams(w *Worker) map[wse.ID]*emulation.EventStream {
-	m := make(map[wse.ID]*emulation.EventStream)
+func eventStreams(w *Worker) map[wse.ID]*streaming.EventStream {
+	m := make(map[wse.ID]*streaming.EventStream)
 	for c := range w.All() {
-		if s, ok := c.(*emulation.EventStream); ok {
+		if s, ok := c.(*streaming.EventStream); ok {
 			m[s.ID] = s
 		}
 	}
 	return m
 }
 
-// tableCounts are what an [emulation.Table] holds.
+// tableCounts are what an [streaming.Table] holds.
 type tableCounts struct {
 	sessions, strays        int
 	lost, expected, clients int // of the waiting list
@@ -51,7 +51,7 @@ func countsOf(w *Worker) tableCounts {
 }
 
 // nextSequence returns the number that is due in the named sequence of s.
-func nextSequence(s *emulation.WebSocket, name string) int64 { return field(s, name, "next").Int() }
+func nextSequence(s *streaming.WebSocket, name string) int64 { return field(s, name, "next").Int() }
 
 func field(p any, path ...string) reflect.Value {
 	v := reflect.ValueOf(p)

@@ -14,7 +14,7 @@ import (
 	"github.com/kzfast/kzfast/internal/front/resolve"
 	"github.com/kzfast/kzfast/internal/httpproto/origin"
 	"github.com/kzfast/kzfast/internal/session"
-	"github.com/kzfast/kzfast/internal/session/emulation"
+	"github.com/kzfast/kzfast/internal/session/streaming"
 	"github.com/kzfast/kzfast/wsproto"
 )
 
@@ -29,7 +29,7 @@ const eventsHead = "HTTP/1.1 200 OK\r\nCache-Control: no-cache\r\nConnection: cl
 
 // follow opens an event stream and returns its tape, its session and the path
 // under which it is resumed.
-func follow(t *testing.T, w *Worker, route *Route, target string) (*tape, *emulation.EventStream, string) {
+func follow(t *testing.T, w *Worker, route *Route, target string) (*tape, *streaming.EventStream, string) {
 	t.Helper()
 	c := httpRequest(w, route, "GET "+target+" HTTP/1.1\r\n"+host+"\r\n")
 	head, first, ok := strings.Cut(c.text(), "location:http://localhost:8001")
@@ -200,7 +200,7 @@ func TestSharedAllocations(t *testing.T) {
 	k := created(t, w, l, echo, "ctem", "")
 	down := k.stream("", "")
 	down.out.Grow(1 << 20)
-	var e *emulation.WebSocket
+	var e *streaming.WebSocket
 	for _, e = range emulatedSockets(w) {
 	}
 	m := new(session.Shared)

@@ -7,7 +7,7 @@ import (
 	"github.com/kzfast/kzfast/internal/httpproto/headers"
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/session"
-	"github.com/kzfast/kzfast/internal/session/emulation"
+	"github.com/kzfast/kzfast/internal/session/streaming"
 	"github.com/kzfast/kzfast/wsproto/sse"
 	"github.com/kzfast/kzfast/wsproto/wse"
 )
@@ -132,7 +132,7 @@ func SetReconnectResponse(r *http1.Reply) {
 	r.Reset()
 	r.Layout, r.HTTP10 = layout, http10
 	sse.Head(r, &wse.Params{CacheControl: eventsCacheControl})
-	r.Body, r.Length = sse.AppendRetry(nil, emulation.RetryTime()), http1.LengthLast
+	r.Body, r.Length = sse.AppendRetry(nil, streaming.RetryTime()), http1.LengthLast
 }
 
 // EventSourceRefusal returns the response for an EventSource that is refused at the connection limit: an empty stream
@@ -161,7 +161,7 @@ type eventRequest struct {
 	w      *Worker
 	conn   eventConn
 	req    *request
-	stream *emulation.EventStream // stream is the client's event stream, once it has been found or opened.
+	stream *streaming.EventStream // stream is the client's event stream, once it has been found or opened.
 }
 
 // An eventConn has the methods of an HTTP connection that an [eventRequest] uses.
@@ -213,7 +213,7 @@ func (e *eventRequest) open() outcome {
 	s.Hold(&req.admission.claim)
 	w.text = w.text[:0]
 	if req.source {
-		w.text = sse.AppendRetry(w.text, emulation.RetryTime())
+		w.text = sse.AppendRetry(w.text, streaming.RetryTime())
 	}
 	if req.balanced || req.relayed { // The client gets no session URL, because it has to reconnect through the balancer.
 		s.Arrival = session.Balanced

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/internal/session"
-	"github.com/kzfast/kzfast/internal/session/emulation"
+	"github.com/kzfast/kzfast/internal/session/streaming"
 )
 
 func TestAPauseAdvancesTheHeartbeatOfAnEmulatedWebSocket(t *testing.T) {
@@ -14,7 +14,7 @@ func TestAPauseAdvancesTheHeartbeatOfAnEmulatedWebSocket(t *testing.T) {
 	down := created(t, w, l, route, "cbm", "").stream("", "")
 	before := down.text()
 	w.Walk(func(s session.Session) bool {
-		s.(*emulation.WebSocket).SendHeartbeatEarlier(time.Hour)
+		s.(*streaming.WebSocket).SendHeartbeatEarlier(time.Hour)
 		return true
 	}, func() {})
 	l.settle()

@@ -9,8 +9,8 @@ import (
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/httpproto/httpxe"
 	"github.com/kzfast/kzfast/internal/session"
-	"github.com/kzfast/kzfast/internal/session/emulation"
 	"github.com/kzfast/kzfast/internal/session/resume"
+	"github.com/kzfast/kzfast/internal/session/streaming"
 	"github.com/kzfast/kzfast/internal/transport"
 	"github.com/kzfast/kzfast/wsproto/wse"
 )
@@ -220,7 +220,7 @@ func TargetOf(c session.Session) (session.Target, resolve.Kind) {
 	switch c := c.(type) {
 	case *resume.Stream:
 		target, kind = c.Target(), resolve.KindHTTP
-	case *emulation.EventStream:
+	case *streaming.EventStream:
 		kind = resolve.KindHTTP
 	case *requestContext:
 		if len(c.target) > 0 { // It is empty for a request that was restored after a binary upgrade.

@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/internal/session"
-	"github.com/kzfast/kzfast/internal/session/emulation"
 	"github.com/kzfast/kzfast/internal/session/resume"
+	"github.com/kzfast/kzfast/internal/session/streaming"
 	"github.com/kzfast/kzfast/internal/session/websocket"
 )
 
@@ -38,9 +38,9 @@ func (w *Worker) RestoreSession(about *session.Snapshot, r *Route, p Passage) {
 			return
 		}
 		what.Continue(w.Worker, about, &r.Route, p)
-	case *emulation.EmulatedSnapshot:
+	case *streaming.EmulatedSnapshot:
 		w.restoreEmulated(what, about, r, p)
-	case *emulation.EventsSnapshot:
+	case *streaming.EventsSnapshot:
 		what.Restore(w.Emulation, about, &r.Route, p)
 	case *resume.SocketSnapshot:
 		w.resumable.RestoreSocket(what, about, &r.Route, r.Resumption, p)

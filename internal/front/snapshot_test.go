@@ -11,7 +11,7 @@ import (
 
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/session"
-	"github.com/kzfast/kzfast/internal/session/emulation"
+	"github.com/kzfast/kzfast/internal/session/streaming"
 	"github.com/kzfast/kzfast/internal/snapshot/columns"
 	"github.com/kzfast/kzfast/wsproto"
 	"github.com/kzfast/kzfast/wsproto/wse"
@@ -261,7 +261,7 @@ func TestKeepEvents(t *testing.T) {
 	c, s, path := follow(t, w, route, "/sse")
 	say := func(what string) {
 		for s := range w.All() {
-			e.Frame(s.(*emulation.EventStream), text(what))
+			e.Frame(s.(*streaming.EventStream), text(what))
 		}
 	}
 	say("one")

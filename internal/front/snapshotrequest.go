@@ -8,9 +8,9 @@ import (
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/httpproto/httpxe"
 	"github.com/kzfast/kzfast/internal/session"
-	"github.com/kzfast/kzfast/internal/session/emulation"
 	"github.com/kzfast/kzfast/internal/session/loophttp"
 	"github.com/kzfast/kzfast/internal/session/resume"
+	"github.com/kzfast/kzfast/internal/session/streaming"
 	"github.com/kzfast/kzfast/wsproto"
 )
 
@@ -32,8 +32,8 @@ func (x *exchange) snapshotRequest(d *delivery, p session.Passage) (k session.Re
 }
 
 // restoreEmulated restores an emulated WebSocket and its pending HTTP requests on route r after a binary upgrade.
-func (w *Worker) restoreEmulated(k *emulation.EmulatedSnapshot, about *session.Snapshot, r *Route, p Passage) {
-	k.Restore(w.Emulation, about, &r.Route, p, func(s *emulation.WebSocket) {
+func (w *Worker) restoreEmulated(k *streaming.EmulatedSnapshot, about *session.Snapshot, r *Route, p Passage) {
+	k.Restore(w.Emulation, about, &r.Route, p, func(s *streaming.WebSocket) {
 		if k.Poll != nil {
 			w.restorePending(&k.Poll.Request, r, p, func(x *exchange, d delivery) {
 				x.wse.poll, x.wse.session = x.newLongPoll(d), s

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/internal/session"
-	"github.com/kzfast/kzfast/internal/session/emulation"
+	"github.com/kzfast/kzfast/internal/session/streaming"
 	"github.com/kzfast/kzfast/internal/testutil/testkit"
 	"github.com/kzfast/kzfast/wsproto"
 	"github.com/kzfast/kzfast/wsproto/wse"
@@ -219,7 +219,7 @@ func playUnruly(t *testing.T, seed uint64) {
 		case 4, 5, 6:
 			if len(sessions) > 0 {
 				s := sessions[r.IntN(len(sessions))]
-				var e *emulation.WebSocket
+				var e *streaming.WebSocket
 				for id, x := range emulatedSockets(w) {
 					if strings.Contains(s.up, string(id[:])) {
 						e = x

@@ -8,8 +8,8 @@ import (
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/httpproto/httpxe"
 	"github.com/kzfast/kzfast/internal/session"
-	"github.com/kzfast/kzfast/internal/session/emulation"
 	"github.com/kzfast/kzfast/internal/session/resume"
+	"github.com/kzfast/kzfast/internal/session/streaming"
 	"github.com/kzfast/kzfast/internal/util/buffers"
 	"github.com/kzfast/kzfast/internal/util/reuse"
 )
@@ -74,12 +74,12 @@ type Options struct {
 	// Logger receives the workers' log messages. If it is nil, slog.Default() is used.
 	Logger *slog.Logger
 
-	strays *emulation.Strays
+	strays *streaming.Strays
 }
 
 func (o *Options) setDefaults() {
 	if o.strays == nil {
-		o.strays = new(emulation.Strays)
+		o.strays = new(streaming.Strays)
 	}
 	if o.Resumable == nil {
 		o.Resumable = new(resume.Registry)
@@ -96,7 +96,7 @@ func (o *Options) setDefaults() {
 // used only on that loop unless a method says otherwise.
 type Worker struct {
 	*session.Worker
-	Emulation *emulation.Table // Emulation holds the emulated WebSockets and event streams, which outlive their HTTP connections.
+	Emulation *streaming.Table // Emulation holds the emulated WebSockets and event streams, which outlive their HTTP connections.
 	// MoveTo hands a connection over to the event loop with the given index. That loop's worker opens it at p, and
 	// reads a copy of prefix first. MoveTo is nil if there is only one loop.
 	MoveTo func(t session.Transport, p *Port, loop int, prefix []byte)
@@ -172,7 +172,7 @@ func (w *Worker) Hold(hold bool) { w.holding.Store(hold) }
 func NewWorker(l session.Loop, index int, o *Options) *Worker {
 	o.setDefaults()
 	w := &Worker{Worker: session.NewWorker(l, index, o.HeadTimeout), options: o}
-	w.Emulation = emulation.NewTable(w.Worker, o.strays)
+	w.Emulation = streaming.NewTable(w.Worker, o.strays)
 	w.Emulation.DetachTimeout, w.Emulation.BodyTimeout, w.Emulation.Logger = o.DetachTimeout, contentTimeout, o.Logger
 	w.name, w.resumable = []byte(o.Server), o.Resumable.NewTable(w.Worker)
 	w.exchanges = reuse.NewList(w.Reuse, maxIdleExchanges, (*exchange).reset)

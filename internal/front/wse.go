@@ -9,7 +9,7 @@ import (
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/httpproto/httpxe"
 	"github.com/kzfast/kzfast/internal/session"
-	"github.com/kzfast/kzfast/internal/session/emulation"
+	"github.com/kzfast/kzfast/internal/session/streaming"
 	"github.com/kzfast/kzfast/internal/util/reuse"
 	"github.com/kzfast/kzfast/wsproto/wse"
 	"github.com/kzfast/kzfast/wsproto/wsx"
@@ -41,7 +41,7 @@ type wseState struct {
 	up   *upload   // up is set while the current request uploads messages.
 	poll *longPoll // poll is set while the current request waits for messages.
 	// session is the emulated WebSocket of the last request. It is nil after any other request.
-	session *emulation.WebSocket
+	session *streaming.WebSocket
 }
 
 // isActive reports whether an upload or a long poll is in progress.
@@ -154,7 +154,7 @@ func (h *wseHandler) create(c wseConn, req *request) outcome {
 }
 
 // respondCreated prepares the 201 response that tells the client the upstream and downstream URLs of its session.
-func (h *wseHandler) respondCreated(s *emulation.WebSocket, req *request, protocol string, negotiated wsx.Extensions) {
+func (h *wseHandler) respondCreated(s *streaming.WebSocket, req *request, protocol string, negotiated wsx.Extensions) {
 	w := h.w
 	w.url = appendBase(w.url[:0], req)
 	w.text = wse.AppendCreateBody(w.text[:0], w.url, req.target.Emulated.Encoding, &s.ID, req.Head.RawQuery)
@@ -174,7 +174,7 @@ func (r *response) refuseWSE(err error) outcome {
 }
 
 // sessionOf returns the emulated WebSocket that an upstream or downstream request names, or nil.
-func (h *wseHandler) sessionOf(req *request) *emulation.WebSocket {
+func (h *wseHandler) sessionOf(req *request) *streaming.WebSocket {
 	return h.w.Emulation.WebSocket(&req.target.Emulated, &req.route.Route)
 }
 
@@ -186,8 +186,8 @@ func (h *wseHandler) inheritSessionOwners(req *request) {
 	}
 }
 
-func (req *request) emulatedHead() *emulation.Request {
-	return &emulation.Request{Method: req.Method, IsHead: req.isHead, Sequence: req.header("X-Sequence-No"), Params: &req.target.Params}
+func (req *request) emulatedHead() *streaming.Request {
+	return &streaming.Request{Method: req.Method, IsHead: req.isHead, Sequence: req.header("X-Sequence-No"), Params: &req.target.Params}
 }
 
 // downstream serves the request on which the client of an emulated WebSocket receives messages (protocol.md §6.5).
@@ -226,7 +226,7 @@ func (h *wseHandler) redirectToTLS(req *request) outcome {
 
 // stream starts the long-lived HTTP response that carries messages to the client of the emulated WebSocket s, and hands
 // the connection over to s.
-func (h *wseHandler) stream(c streamer, s *emulation.WebSocket, req *request) outcome {
+func (h *wseHandler) stream(c streamer, s *streaming.WebSocket, req *request) outcome {
 	w, p := h.w, req.streamParams()
 	if req.via != httpxe.Plain {
 		p.BlockPadding = 0
@@ -240,7 +240,7 @@ func (h *wseHandler) stream(c streamer, s *emulation.WebSocket, req *request) ou
 
 // longPoll responds to a downstream request with the queued messages of s, or makes the request wait for the next
 // message.
-func (h *wseHandler) longPoll(c wseConn, s *emulation.WebSocket, req *request) outcome {
+func (h *wseHandler) longPoll(c wseConn, s *streaming.WebSocket, req *request) outcome {
 	p := c.newLongPoll(*req.delivery)
 	if !p.Begin(s, p, new(req.streamParams())) {
 		p.Fill(&h.w.res.Reply)
@@ -252,9 +252,9 @@ func (h *wseHandler) longPoll(c wseConn, s *emulation.WebSocket, req *request) o
 }
 
 // A longPoll is a downstream request that waits until its emulated WebSocket has a message for the client. The session
-// sees it as an [emulation.Pending].
+// sees it as an [streaming.Pending].
 type longPoll struct {
-	emulation.Poll
+	streaming.Poll
 	delivery
 	// x is the client's connection. It has a concrete type, because an interface would increase the memory of each idle
 	// client.

@@ -4,16 +4,16 @@ import (
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/httpproto/httpxe"
 	"github.com/kzfast/kzfast/internal/session"
-	"github.com/kzfast/kzfast/internal/session/emulation"
+	"github.com/kzfast/kzfast/internal/session/streaming"
 	"github.com/kzfast/kzfast/internal/util/buffers"
 	"github.com/kzfast/kzfast/internal/util/reuse"
 	"github.com/kzfast/kzfast/wsproto/wse"
 )
 
 // An upload is an HTTP request whose body carries the client's messages of an emulated WebSocket. The session sees it
-// as an [emulation.Pending]. The [wseHandler] reuses it.
+// as an [streaming.Pending]. The [wseHandler] reuses it.
 type upload struct {
-	emulation.Upload
+	streaming.Upload
 	delivery
 	h     *wseHandler
 	conn  uploadConn

@@ -95,7 +95,7 @@ var notRestored = map[string]string{
 	"upstream.Snapshot.Tested":          "needs active checks, see TestUpgradeKeepsTheResultsOfActiveChecks in package upstream",
 	"upstream.Snapshot.Handshakes":      "needs an endpoint of the pool, see TestStormEndsAlthoughItBeganBeforeAnUpgrade in package upstream",
 
-	"emulation.KeptOutlet.Receiving": "follows from Out, see TestWSEWaitsForClientThatReadsAcrossAnUpgrade in package front",
+	"streaming.KeptOutlet.Receiving": "follows from Out, see TestWSEWaitsForClientThatReadsAcrossAnUpgrade in package front",
 
 	"engine.KeptChunk.Sent":      "restoring drops the bytes that were sent",
 	"session.Counts.Buffered":    "a gauge, which conversations count anew",

@@ -27,7 +27,7 @@ import (
 	"github.com/kzfast/kzfast/internal/service/httpproxy"
 	"github.com/kzfast/kzfast/internal/service/proxy"
 	"github.com/kzfast/kzfast/internal/session"
-	"github.com/kzfast/kzfast/internal/session/emulation"
+	"github.com/kzfast/kzfast/internal/session/streaming"
 	"github.com/kzfast/kzfast/internal/session/websocket"
 	"github.com/kzfast/kzfast/internal/snapshot/columns"
 	"github.com/kzfast/kzfast/internal/snapshot/inherit"
@@ -223,7 +223,7 @@ func (g *generator) inner() *front.KeptInner {
 	return k
 }
 
-func (g *generator) outlet(k *emulation.KeptOutlet) {
+func (g *generator) outlet(k *streaming.KeptOutlet) {
 	g.change(&k.Receiving) // estimated anew
 	if g.coin() {          // the client is between two requests
 		k.Stream, k.Held, k.Padding, k.Sum, k.Size = -1, false, 0, 0, 0
@@ -240,16 +240,16 @@ func (g *generator) request(k *session.RequestSnapshot) {
 	}
 }
 
-func (g *generator) events(receiver any) *emulation.EventsSnapshot {
-	k := random[emulation.EventsSnapshot](g.sample)
+func (g *generator) events(receiver any) *streaming.EventsSnapshot {
+	k := random[streaming.EventsSnapshot](g.sample)
 	k.Receiver, k.Partial, k.Cut = receiver, g.message(), []byte("€")[:2]
 	g.outlet(&k.Outlet)
 	g.change(&k.Outlet.High) // by its service
 	return k
 }
 
-func (g *generator) emulated(receiver any) *emulation.EmulatedSnapshot {
-	k := random[emulation.EmulatedSnapshot](g.sample)
+func (g *generator) emulated(receiver any) *streaming.EmulatedSnapshot {
+	k := random[streaming.EmulatedSnapshot](g.sample)
 	k.Receiver, k.Partial = receiver, g.message()
 	if g.outlet(&k.Outlet); receiver != nil {
 		g.change(&k.Outlet.High) // by its service

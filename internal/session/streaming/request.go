@@ -1,4 +1,4 @@
-package emulation
+package streaming
 
 import (
 	"github.com/kzfast/kzfast/internal/httpproto/http1"

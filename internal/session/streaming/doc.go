@@ -1,4 +1,4 @@
-// Package emulation implements the sessions that run over plain HTTP requests: KAAZING's emulated [WebSocket]
+// Package streaming implements the sessions that run over plain HTTP requests: KAAZING's emulated [WebSocket]
 // (protocol.md §6), and the [EventStream] (§7). Both outlive their connections. A session lives in the [Table] of the
 // loop that its ID selects, and writes to an [output]: the current response, or a queue until the next one.
 //
@@ -7,4 +7,4 @@
 // request.
 //
 // Everything but [Strays] belongs to one loop.
-package emulation
+package streaming

@@ -1,4 +1,4 @@
-package emulation
+package streaming
 
 import (
 	"math/rand/v2"

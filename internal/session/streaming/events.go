@@ -1,4 +1,4 @@
-package emulation
+package streaming
 
 import (
 	"net/netip"
