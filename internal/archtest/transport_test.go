@@ -14,7 +14,7 @@ import (
 var transportAssertions = map[string][]string{
 	"accept":    {"accepted", "stream", "session.Transport", "*engine.Conn", "*engine.TLS", "*dialer.OverTLS", "*dialer.UDPConn", "*datagrams.Client"},
 	"dialer":    {"*OverTLS", "interface{IsConnecting() bool}"},
-	"streaming": {"*padded"},
+	"emulation": {"*padded"},
 	"front":     {"*session.Throttle"},
 	"httpproxy": {"*h2client.Conn"},
 	"reverse":   {"Socket", "interface{Socket() session.Transport}"},

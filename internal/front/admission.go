@@ -189,7 +189,7 @@ func (req *request) refuse(f Refusal) verdict {
 	}
 	f.Client, f.User, f.Unanswered = req.Client, req.Principal, req.form == formStream
 	if req.form == formInner { // A request inside a WebSocket takes its host from the outer handshake.
-		f.Host = req.inner.outer.authority
+		f.Host = req.nested.authority
 	}
 	req.refusal = f
 	return refused

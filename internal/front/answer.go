@@ -4,8 +4,8 @@ import (
 	"bytes"
 	"errors"
 
+	"github.com/kzfast/kzfast/internal/front/resolve"
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
-	"github.com/kzfast/kzfast/internal/httpproto/httpxe"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/session/resume"
 )
@@ -41,25 +41,29 @@ const (
 
 // A delivery is what an answer has to know of its request, also when it comes later.
 type delivery struct {
-	route   *Route // nil before one was found
-	via     httpxe.Via
-	legacy  bool // a 3.x-style client
-	upgrade bool // the request was one
-	close   bool // the connection ends with the answer
-	isHead  bool // the request was HEAD
-	source  bool // it came from an EventSource
-	relayed bool // by another member, which answers the client
-	carrier session.Carrier
-	cors    []http1.Field
-	renewed *renewal // nil for most
-	varies  bool     // another page may get another answer
-	private bool     // the request belongs to a resumable session, so no cache may store the response
+	route    *Route // nil before one was found
+	wrapping resolve.Wrapping
+	upgrade  bool // the request was one
+	close    bool // the connection ends with the answer
+	isHead   bool // the request was HEAD
+	source   bool // it came from an EventSource
+	relayed  bool // by another member, which answers the client
+	carrier  session.Carrier
+	cors     []http1.Field
+	renewed  *renewal // nil for most
+	varies   bool     // another page may get another answer
+	private  bool     // the request belongs to a resumable session, so no cache may store the response
 
 	cookieLogin bool // a cookie may have admitted the request, at its route or at an owner
+	owned       bool // own has been called
 }
 
 // own replaces what d borrows from the request by copies.
-func (d *delivery) own() { d.cors = ownFields(d.cors) }
+func (d *delivery) own() {
+	if !d.owned {
+		d.cors, d.owned = ownFields(d.cors), true
+	}
+}
 
 func ownFields(fields []http1.Field) []http1.Field {
 	if len(fields) == 0 {
@@ -98,7 +102,11 @@ func (w *Worker) render() {
 		r.Fields = append(r.Fields, resume.Uncacheable...)
 	}
 	r.Head = r.isHead
-	w.Out = httpxe.Append(w.Out, &r.Reply, r.via.ForStatus(r.Status, r.legacy))
+	if r.wrapping == (resolve.Wrapping{}) {
+		w.Out = r.Append(w.Out)
+	} else {
+		w.Out = w.extension.Wrap(w.Out, &r.Reply, r.wrapping)
+	}
 }
 
 var (
@@ -126,7 +134,7 @@ func (x *exchange) answer() bool {
 	}
 	unneeded := r.upgrade && !r.close && (r.Status == 302 && w.storms() || w.full())
 	w.Out = w.Out[:0]
-	if w.DrainBegun.Load() && !outlastsDrain(w, r.carrier == session.Emulations) {
+	if w.DrainBegun.Load() && !w.outlastsDrain(r.carrier) {
 		r.close = true
 	}
 	if r.close = r.close || unneeded; r.close {
@@ -139,7 +147,7 @@ func (x *exchange) answer() bool {
 	}
 	x.served(&r.delivery, r.Status, len(r.Body), r.carrier == session.Emulations && r.Status == 201)
 	x.settled(r.route)
-	x.lastEmulated = r.carrier == session.Emulations
+	x.lastCarrier = r.carrier
 	switch {
 	case unneeded && !r.pipelined:
 		x.setState(stateDone)
@@ -196,7 +204,7 @@ func (r *response) nothing(req *request) outcome {
 func (r *response) refuse(err error) outcome {
 	status := &http1.StatusError{Status: 400}
 	errors.As(err, &status)
-	r.by, r.close, r.via, r.cors = byParser, true, httpxe.Plain, nil
+	r.by, r.close, r.wrapping, r.cors = byParser, true, resolve.Wrapping{}, nil
 	r.Refuse(status)
 	return answered
 }

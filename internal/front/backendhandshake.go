@@ -20,18 +20,18 @@ func (x *exchange) negotiateProtocol(req *request, offered []byte) (a *session.H
 	backendMayChoose := route.Handshake != nil && !route.Forwards && bytes.IndexByte(offered, ',') >= 0
 	awaitsBackend := route.Forwards || route.Sticky.SetsCookie
 	if awaitsBackend || backendMayChoose {
-		req.Protocols, known = route.Subprotocols.offer(offered)
+		req.Protocols, known = route.Subprotocols.Offer(offered)
 	}
 	a = &x.w.localHandshake
 	if !awaitsBackend && len(req.Protocols) < 2 { // There is nothing for the backend to choose.
-		a.Protocol, known = route.Subprotocols.choose(offered)
+		a.Protocol, known = route.Subprotocols.Choose(offered)
 	} else if known && x.w.dry == nil {
 		a, then = x.backendResponse(req)
 	}
 	switch {
 	case !known && req.form != formEvents: // Event streams have no subprotocols.
 		x.refused(NoSubprotocol, route, req, nil)
-		x.w.res.Refuse(errSubprotocol)
+		x.w.res.Refuse(ErrSubprotocol)
 		return nil, answered
 	case a != nil:
 		req.Protocol, req.Begun = a.Protocol, a.Begun

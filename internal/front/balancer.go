@@ -9,8 +9,8 @@ import (
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/session/resume"
+	"github.com/kzfast/kzfast/internal/session/websocket"
 	"github.com/kzfast/kzfast/wsproto"
-	"github.com/kzfast/kzfast/wsproto/wsx"
 )
 
 // A Balancer chooses the cluster member that serves a client which has connected to a balancer URI.
@@ -96,7 +96,7 @@ func (x *exchange) balance(req *request) outcome {
 	case a.Action == ActionRelay:
 		return x.relay(req, a)
 	case req.form == formOuter:
-		return x.w.extended.accept(x, req, a)
+		return x.w.extension.Upgrade((*Request)(req), a)
 	case kind == ClientDirective:
 		return x.redirectInBand(req, a)
 	}
@@ -126,7 +126,7 @@ func (x *exchange) serveLocally(req *request, a *Decision) outcome {
 		return x.serve(req)
 	}
 	req.purpose = forSession
-	if a.Local.NoExtended {
+	if req.form == formOuter && !x.w.isNested(a.Local, req.Head) {
 		req.form = formHandshake
 	}
 	if a.Local.Resumption != nil && req.form == formHandshake {
@@ -140,7 +140,7 @@ func (x *exchange) serveLocally(req *request, a *Decision) outcome {
 		return then
 	}
 	if req.form == formOuter {
-		return x.w.extended.accept(x, req, a)
+		return x.w.extension.Upgrade((*Request)(req), a)
 	}
 	how := session.Balanced
 	if session.MoveToken(req.Head) != "" || req.Head.HasToken(redirectHeader, "followed") {
@@ -163,12 +163,13 @@ func (x *exchange) relay(req *request, a *Decision) outcome {
 	return x.w.newRelay().start(x, req, a)
 }
 
-// balancePlain redirects a plain HTTP request at a balancer URI. suffix is appended to the path of the redirect.
-func (x *exchange) balancePlain(req *request, kind ClientKind, suffix []byte) outcome {
+// balancePlain redirects a plain HTTP request at a balancer URI.
+func (x *exchange) balancePlain(req *request) outcome {
+	req.form, req.purpose = formPlain, forBalancer
 	if then, ok := x.admit(req); !ok {
 		return then
 	}
-	a := x.queryBalancer(req, kind, suffix)
+	a := x.queryBalancer(req, ClientHTTP, nil)
 	then := x.w.res.redirect(nameInHTTP, a)
 	if a.Action == ActionRedirect && req.route.Subpaths != nil && !req.isGetOrHead() {
 		// Use 307, because a 302 would make clients change the method to GET.
@@ -230,17 +231,16 @@ func (x *exchange) queryBalancer(req *request, kind ClientKind, suffix []byte) *
 func (x *exchange) redirectInBand(req *request, a *Decision) outcome {
 	w, route, r := x.w, req.route, req.Head
 	offered := headers.Offered(r)
-	protocol, _ := route.Subprotocols.choose(offered)
+	protocol, _ := route.Subprotocols.Choose(offered)
 	if a.Action != ActionRedirect {
 		a.Location, a.SetCookie = a.Location[:0], a.SetCookie[:0]
 	}
 	upgradeResponse := wsproto.Answer{
-		Protocol: route.Subprotocols.selected(protocol, offered), Extensions: wsx.Negotiate(r, route.extensions()).Lines(),
+		Protocol: route.Subprotocols.Selected(protocol, offered), Extensions: websocket.Negotiate(r, &route.Route).Lines(),
 		Headers: req.withRenewed(req.cors), SetCookie: a.SetCookie, Server: w.server(route), Date: w.Date(), IsKaazing: true,
 	}
 	w.Out = upgradeResponse.Append(w.Out[:0], r)
-	w.Out = wsx.AppendRedirect(w.Out, a.Location)
-	w.Out = wsproto.AppendClose(w.Out, wsproto.CodeNormal, nil)
+	w.Out = websocket.AppendRedirect(w.Out, a.Location)
 	x.t.Write(w.Out) // Write only queues the bytes, so that they are sent together with the FIN.
 	x.served(&w.res.delivery, 101, 0, false)
 	x.end()

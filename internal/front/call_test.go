@@ -166,7 +166,7 @@ func TestCookieHelper(t *testing.T) {
 	if got := httpRequest(w, route, bad).text(); !strings.HasPrefix(got, "HTTP/1.1 400 Bad Request\r\n") {
 		t.Errorf("html answered %q", got)
 	}
-	route.NoCookieAPI = true
+	route.Extension = KaazingOptions(KaazingSettings{NoCookieAPI: true})
 	if got := httpRequest(w, route, plain).text(); got != gone404 {
 		t.Errorf("switched off, answered %q", got)
 	}
@@ -202,7 +202,7 @@ func TestCookiesOfPages(t *testing.T) {
 		route := originRoute()
 		route.Origins.Constraints = append(route.Origins.Constraints, origin.Constraint{Origin: "http://localhost:9999", Methods: []string{"GET", "POST"}})
 		for _, off := range []bool{false, true} {
-			route.NoCookieAPI = off
+			route.Extension = KaazingOptions(KaazingSettings{NoCookieAPI: off})
 			sees, sets := c.sees, c.sets
 			if off {
 				sees, sets = "", ""

@@ -7,7 +7,6 @@ import (
 	"github.com/kzfast/kzfast/internal/httpproto/compression"
 	"github.com/kzfast/kzfast/internal/httpproto/headers"
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
-	"github.com/kzfast/kzfast/internal/httpproto/httpxe"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/util/buffers"
 )
@@ -65,9 +64,6 @@ func (rc *requestContext) RetryWithoutRange() {
 // ReplyCoding returns the Content-Encoding that the gateway would apply to a 200 response with these headers and this
 // body length. A handler that has a precompressed copy may send that instead.
 func (rc *requestContext) ReplyCoding(fields []http1.Field, length int64) compression.Coding {
-	if rc.w.res.via != httpxe.Plain {
-		return compression.Identity
-	}
 	c := &rc.w.compressor
 	c.fields = rc.route.HandlerResponse.Apply(append(c.fields[:0], fields...), headers.Login{})
 	coding, _ := rc.offer.Choose(200, c.fields, length)
@@ -107,12 +103,11 @@ func (rc *requestContext) compressStream(length int64) int64 {
 }
 
 func (rc *requestContext) chooseForReply(length int64) (coding compression.Coding) {
-	if r := &rc.w.res; r.via == httpxe.Plain { // A response that is wrapped in the body of another is not compressed.
-		r.Fields, coding = rc.offer.Respond(r.Status, r.Fields, length)
-		if _, encoded := http1.Find(r.Fields, "Content-Encoding"); encoded {
-			// The route's header rules may have replaced the handler's Vary.
-			r.Fields = compression.AddVary(r.Fields)
-		}
+	r := &rc.w.res
+	r.Fields, coding = rc.offer.Respond(r.Status, r.Fields, length)
+	if _, encoded := http1.Find(r.Fields, "Content-Encoding"); encoded {
+		// The route's header rules may have replaced the handler's Vary.
+		r.Fields = compression.AddVary(r.Fields)
 	}
 	return coding
 }

@@ -15,9 +15,9 @@ const (
 	maxContent = 4 << 10 // what helpers, creates and polls are sent
 )
 
-// contentTimeout bounds the wait for collected content, and the silence within
+// BodyTimeout bounds the wait for collected content, and the silence within
 // content that is served as it arrives.
-const contentTimeout = 30 * time.Second
+const BodyTimeout = 30 * time.Second
 
 // An await is the content of a request of which a part has arrived.
 type await struct {
@@ -72,7 +72,7 @@ func (x *exchange) content(req *request, limit int) (content []byte, then outcom
 		}
 		x.in.set(p)
 		x.wait, x.state = &await{body: b, seen: len(p), room: limit - size}, stateReadingBody
-		x.t.SetTimeout(contentTimeout)
+		x.t.SetTimeout(BodyTimeout)
 		return nil, waits
 	}
 	b, content, x.in.next = http1.BodyOf(r), p[n:n], int32(n)
@@ -95,6 +95,3 @@ func (x *exchange) proceed(r *http1.Request) {
 		x.t.Send([]byte("HTTP/1.1 100 Continue\r\n\r\n"))
 	}
 }
-
-// finishBody records that a carrier has read the request body, which ends at offset next of the input being served.
-func (x *exchange) finishBody(next int) { x.in.next, x.bodyUnread = int32(next), false }

@@ -388,7 +388,7 @@ func (c *conversation) stage() (*stage, error) {
 	if p := o["protocols"]; p != "" {
 		g.route.Subprotocols.Own = strings.Split(p, ",")
 	}
-	g.route.Strict = o["strict"] == "yes"
+	g.route.Extension = KaazingOptions(KaazingSettings{Strict: o["strict"] == "yes"})
 	var err error
 	if v := o["inactivity"]; v != "" {
 		if g.route.Options.Inactivity, err = time.ParseDuration(v); err != nil {

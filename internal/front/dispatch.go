@@ -5,18 +5,8 @@ import (
 	"path"
 
 	"github.com/kzfast/kzfast/internal/front/resolve"
-	"github.com/kzfast/kzfast/internal/httpproto/httpxe"
 	"github.com/kzfast/kzfast/internal/session"
-	"github.com/kzfast/kzfast/wsproto/wse"
 )
-
-// An admitter is a connection that can run the access checks on its request; see [exchange.admit].
-//
-// The handlers of the less common protocols see an [exchange] only through small interfaces such as this one. They take
-// the client's transport, port and admission state from the request.
-type admitter interface {
-	admit(req *request) (then outcome, ok bool)
-}
 
 // An upgrader is an HTTP connection as seen by a protocol handler that writes the handshake response itself. The
 // handler calls served to count and log the response. Then it calls recycle if it has taken over the transport, and
@@ -27,17 +17,9 @@ type upgrader interface {
 	end()
 }
 
-// A streamer is an HTTP connection that can open a session without an upgrade, and carry its streaming response. Event
-// streams and emulated WebSockets use it.
-type streamer interface {
-	admitter
-	negotiateProtocol(req *request, offered []byte) (*session.HandshakeResponse, outcome)
-	release(req *request, n int, beginsSession bool)
-}
-
 // serve dispatches a routed request: a WebSocket handshake to [exchange.upgrade], a request for an HTTP handler to
-// [exchange.serveHTTP], and the rest to [exchange.bufferAndDispatch]. Each runs the access checks before a service sees
-// the request.
+// [exchange.serveHTTP], one for a reserved path to the [Extension], and the rest to [exchange.bufferAndDispatch]. Each
+// runs the access checks before a service sees the request.
 func (x *exchange) serve(req *request) outcome {
 	if req.target.IsHandshake {
 		x.notePending(req.Head)
@@ -82,6 +64,8 @@ func (x *exchange) serve(req *request) outcome {
 		return x.w.res.forbid()
 	case req.target.Endpoint == resolve.EndpointHandshake:
 		return x.upgrade(req)
+	case req.target.Endpoint == resolve.EndpointEmulation, req.target.Endpoint == resolve.EndpointCookies:
+		return x.w.extension.Serve((*Request)(req))
 	}
 	return x.bufferAndDispatch(req)
 }
@@ -100,90 +84,67 @@ func (r *response) serveServerOptions() outcome {
 }
 
 // bufferAndDispatch reads the whole request body into memory, and then dispatches the request. It is not used for
-// WebSocket handshakes or for HTTP handlers such as the proxy. Uploads of emulated WebSockets are streamed instead.
+// WebSocket handshakes or for HTTP handlers such as the proxy.
 func (x *exchange) bufferAndDispatch(req *request) outcome {
-	isUpload := req.target.Endpoint == resolve.EndpointEmulation && req.target.Emulated.Kind == wse.Upstream
-	if to, ok := x.w.otherLoopOf(req); ok {
-		return x.moveTo(to, req.raw)
+	t := req.target
+	if t.Endpoint == resolve.EndpointEvents && t.Events.Session {
+		if loop := x.w.Streams.LoopOf(&t.Events.ID); x.w.mustMove(req, loop) {
+			return x.moveTo(loop, req.raw)
+		}
 	}
 	switch {
-	case req.target.Endpoint == resolve.EndpointBalancer && req.source:
+	case t.Endpoint != resolve.EndpointBalancer:
+	case req.source:
 		return x.balanceEvents(req)
-	case x.bodyUnread && req.target.Endpoint == resolve.EndpointBalancer && req.via != httpxe.Enveloped &&
-		(req.Head.Chunked || req.Head.ContentLength > maxContent):
+	case x.bodyUnread && !t.Overrides.IsEnveloped && (req.Head.Chunked || req.Head.ContentLength > maxContent):
 		return x.dispatch(req) // A redirect needs no body. The client sends it again to the member.
-	case isUpload && req.via != httpxe.Enveloped && req.route.Balancer == nil:
-		return x.w.wse.upstream(x, req)
-	case isUpload && x.w.wse.isBeyondLimit(req):
-		return x.delay(req.raw)
 	}
-	limit := maxContent
-	if req.via == httpxe.Enveloped {
-		limit = MaxEnvelope
-	}
-	body, then := x.content(req, limit)
-	if body == nil {
+	if then, ok := x.readBody(req); !ok {
 		return then
-	}
-	req.body = body
-	if req.via == httpxe.Enveloped {
-		if err := req.unwrapEnvelope(&x.w.envelope); err != nil {
-			x.refused(BadRequest, req.route, req, err)
-			return x.w.res.refuse(err)
-		}
-		if s := x.record; s != nil {
-			s.Method = s.own(req.Method)
-		}
 	}
 	return x.dispatch(req)
 }
 
+// readBody sets req.body, and unwraps the request in it if it is an envelope. If it reports false, the body is
+// incomplete or has been refused.
+func (x *exchange) readBody(req *request) (then outcome, ok bool) {
+	t, limit := req.target, maxContent
+	if t.Overrides.IsEnveloped {
+		limit = MaxEnvelope
+	}
+	if req.body, then = x.content(req, limit); req.body == nil || !t.Overrides.IsEnveloped {
+		return then, req.body != nil
+	}
+	var err error
+	if req.body, err = t.Unwrap(req.body); err != nil {
+		x.refused(BadRequest, req.route, req, err)
+		return x.w.res.refuse(err), false
+	}
+	req.setTarget(t)
+	if s := x.record; s != nil {
+		s.Method = s.own(req.Method)
+	}
+	return answered, true
+}
+
 // dispatch serves a plain HTTP request whose body has been buffered.
 func (x *exchange) dispatch(req *request) outcome {
-	if req.target.Endpoint == resolve.EndpointPolicy {
+	switch req.target.Endpoint {
+	case resolve.EndpointPolicy:
 		return x.serveAccessPolicy(req)
+	case resolve.EndpointBalancer:
+		return x.balancePlain(req)
 	}
-	if req.isNewClient() {
+	if !req.balanced && !req.target.Events.Session {
 		x.w.reportArrival(x.t, req.Head)
 	}
-	switch req.target.Endpoint {
-	case resolve.EndpointCookies:
-		return x.w.wse.cookies(x, req)
-	case resolve.EndpointBalancer:
-		req.form, req.purpose = formPlain, forBalancer
-		return x.balancePlain(req, ClientHTTP, nil)
-	case resolve.EndpointEvents:
-		r := eventRequest{w: x.w, conn: x, req: req}
-		return r.serve()
-	}
-	return x.w.wse.serve(x, req)
+	r := eventRequest{w: x.w, conn: x, req: req}
+	return r.serve()
 }
 
-// isNewClient reports whether req is the first request of a client that has connected directly to a service's URI,
-// rather than to a load balancer's.
-func (req *request) isNewClient() bool {
-	if req.route.Balancer != nil || req.balanced {
-		return false
-	}
-	if req.target.Endpoint == resolve.EndpointEvents {
-		return !req.target.Events.Session
-	}
-	return req.target.Endpoint == resolve.EndpointEmulation && req.target.Emulated.Kind == wse.Create
-}
-
-// otherLoopOf returns the event loop that holds the emulated WebSocket or event stream named in req. ok reports whether
-// the connection has to move there.
-func (w *Worker) otherLoopOf(req *request) (loop int, ok bool) {
-	isDataURL := req.target.Emulated.Kind == wse.Upstream || req.target.Emulated.Kind == wse.Downstream
-	switch {
-	case req.target.Endpoint == resolve.EndpointEmulation && isDataURL:
-		loop = w.Emulation.LoopOf(&req.target.Emulated.ID)
-	case req.target.Endpoint == resolve.EndpointEvents && req.target.Events.Session:
-		loop = w.Emulation.LoopOf(&req.target.Events.ID)
-	default:
-		return 0, false
-	}
-	return loop, loop != w.Index && w.MoveTo != nil && req.route.Balancer == nil
+// mustMove reports whether the connection of req has to move to the given event loop, which has the request's session.
+func (w *Worker) mustMove(req *request, loop int) bool {
+	return loop != w.Index && w.MoveTo != nil && req.route.Balancer == nil
 }
 
 // moveTo hands the connection and its unserved input p over to another event loop.

@@ -23,22 +23,21 @@
 // A request that has to wait, for a login server or a backend's handshake, keeps no call stack. Its bytes stay in the
 // exchange, and it is parsed, resolved and admitted again afterwards. So every step may run twice for one request.
 //
-// Each of the less common client protocols (also called carriers) has a type of its own, which sees the connection
-// through narrow interfaces:
+// Each of the less common client protocols (also called carriers) has a type of its own:
 //
-//   - [extendedHandler] and [inner] (inner*.go): KAAZING's extended handshake inside a WebSocket.
-//   - [wseHandler] (wse*.go, cookies.go): KAAZING's WebSocket emulation over HTTP.
 //   - [eventRequest] (eventsource.go): event streams.
 //   - [resumeAttempt] (resume*.go) and [mcpListeners]: clients that resume a session.
 //   - [relay] (relay*.go): clients that are proxied to another member.
 //   - [rendezvous]: reverse tunnels.
 //
-// Emulated WebSockets and event streams belong to package emulation. Each lives on the loop that its ID names, and a
-// connection that arrives elsewhere moves there ([Worker.MoveTo]). HTTP/2 arrives here as one HTTP/1.1 connection for
-// each stream, and TCP and UDP clients pass only the access checks ([Worker.AdmitStream]).
+// Event streams belong to package streaming. Each lives on the loop that its ID names, and a connection that arrives
+// elsewhere moves there ([Worker.MoveTo]). HTTP/2 arrives here as one HTTP/1.1 connection for each stream, and TCP and
+// UDP clients pass only the access checks ([Worker.AdmitStream]).
 //
-// snapshot*.go and keepinner.go have the snapshots for a binary upgrade, in which the process re-executes. A reload in
-// place needs none.
+// Other protocols plug in as an [Extension], as package kaazing does. They see a request only through extension.go,
+// held.go and nested.go, and pass the same access checks.
+//
+// snapshot*.go have the snapshots for a binary upgrade, in which the process re-executes. A reload in place needs none.
 //
 // All methods run on the loop of their connection unless their comment says "safe for any goroutine". What many
 // connections share is either immutable behind an atomic pointer ([Port]) or belongs to the loop's [Worker].

@@ -31,10 +31,14 @@ type DryRun interface {
 func NewDryWorker(l session.Loop, o *Options, d DryRun, refused func(*Refusal)) *Worker {
 	w := NewWorker(l, 0, &Options{
 		Server: o.Server, Responses: o.Responses, Head: o.Head, RequestIDHeader: o.RequestIDHeader, Full: o.Full, Current: o.Current, Refused: refused,
+		Extension: o.Extension,
 	})
 	w.dry = d
 	return w
 }
+
+// IsDry reports whether w belongs to a [DryRun].
+func (w *Worker) IsDry() bool { return w.dry != nil }
 
 // LastRequest returns the routing result and the parsed form of the worker's latest HTTP request. The routing result is
 // nil if no request has been parsed.

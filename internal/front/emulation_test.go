@@ -4,18 +4,19 @@ import (
 	"reflect"
 	"time"
 
+	"github.com/kzfast/kzfast/internal/kaazing/emulation"
 	"github.com/kzfast/kzfast/internal/session/streaming"
 	"github.com/kzfast/kzfast/wsproto/wse"
 )
 
-// The tests of package emulation that need HTTP requests are in this package. These helpers read its state.
+// The tests of the packages streaming and emulation that need HTTP requests are here. These helpers read their state.
 
 const detachTimeout = time.Minute
 
-func emulatedSockets(w *Worker) map[wse.ID]*streaming.WebSocket {
-	m := make(map[wse.ID]*streaming.WebSocket)
+func emulatedSockets(w *Worker) map[wse.ID]*emulation.WebSocket {
+	m := make(map[wse.ID]*emulation.WebSocket)
 	for c := range w.All() {
-		if s, ok := c.(*streaming.WebSocket); ok {
+		if s, ok := c.(*emulation.WebSocket); ok {
 			m[s.ID] = s
 		}
 	}
@@ -42,16 +43,16 @@ type tableCounts struct {
 func (n tableCounts) waiting() int { return n.lost + n.expected }
 
 func countsOf(w *Worker) tableCounts {
-	t := w.Emulation
+	t := w.Streams
 	return tableCounts{
-		sessions: field(t, "sockets").Len() + field(t, "streams").Len(), strays: int(field(t, "strays", "n", "v").Int()),
+		sessions: field(w.extension, "sockets", "sockets").Len() + field(t, "streams").Len(), strays: int(field(t, "strays", "n", "v").Int()),
 		lost: int(field(t, "waiting", "lost", "len").Int()), expected: int(field(t, "waiting", "expected", "len").Int()),
-		clients: field(t, "waiting", "byClient").Len(), queued: int(field(t, "queued").Int()), scratch: field(t, "text").Cap(),
+		clients: field(t, "waiting", "byClient").Len(), queued: int(field(t, "queued").Int()), scratch: field(t, "Text").Cap(),
 	}
 }
 
 // nextSequence returns the number that is due in the named sequence of s.
-func nextSequence(s *streaming.WebSocket, name string) int64 { return field(s, name, "next").Int() }
+func nextSequence(s *emulation.WebSocket, name string) int64 { return field(s, name, "next").Int() }
 
 func field(p any, path ...string) reflect.Value {
 	v := reflect.ValueOf(p)

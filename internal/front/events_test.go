@@ -13,6 +13,7 @@ import (
 
 	"github.com/kzfast/kzfast/internal/front/resolve"
 	"github.com/kzfast/kzfast/internal/httpproto/origin"
+	"github.com/kzfast/kzfast/internal/kaazing/emulation"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/session/streaming"
 	"github.com/kzfast/kzfast/wsproto"
@@ -200,7 +201,7 @@ func TestSharedAllocations(t *testing.T) {
 	k := created(t, w, l, echo, "ctem", "")
 	down := k.stream("", "")
 	down.out.Grow(1 << 20)
-	var e *streaming.WebSocket
+	var e *emulation.WebSocket
 	for _, e = range emulatedSockets(w) {
 	}
 	m := new(session.Shared)
@@ -224,10 +225,10 @@ func TestSharedAllocations(t *testing.T) {
 func TestMoveTo(t *testing.T) {
 	w, _ := newTestWorker()
 	route, _ := echoRoute()
-	w.Emulation.Loops = 2
+	w.Streams.Loops = 2
 	other, _ := newTestWorker()
-	other.Emulation.Loops, other.Index = 2, 1
-	id := other.Emulation.NewEventStream(&route.Route, netip.AddrPort{}, false).ID
+	other.Streams.Loops, other.Index = 2, 1
+	id := other.Streams.NewEventStream(&route.Route, netip.AddrPort{}, false).ID
 	var loop int
 	var prefix string
 	w.MoveTo = func(_ session.Transport, _ *Port, to int, p []byte) { loop, prefix = to, string(p) }

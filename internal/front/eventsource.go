@@ -9,7 +9,6 @@ import (
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/session/streaming"
 	"github.com/kzfast/kzfast/wsproto/sse"
-	"github.com/kzfast/kzfast/wsproto/wse"
 )
 
 // EventSource is the browser API for reading server-sent events (HTML standard, §9.2). It differs from KAAZING's client
@@ -116,10 +115,6 @@ func (x *exchange) serveEventsLocally(req *request, a *Decision) outcome {
 	return x.dispatch(req)
 }
 
-// eventsCacheControl is the Cache-Control value of streams for an EventSource. Proxies must not cache an endless
-// response, nor compress it, which would delay events.
-var eventsCacheControl = []byte("no-store, no-transform")
-
 // IsTemporaryStatus reports whether an HTTP status means a transient failure, so that a retry may succeed.
 func IsTemporaryStatus(status int) bool {
 	return status == 429 || status == 502 || status == 503 || status == 504
@@ -131,7 +126,8 @@ func SetReconnectResponse(r *http1.Reply) {
 	layout, http10 := r.Layout, r.HTTP10
 	r.Reset()
 	r.Layout, r.HTTP10 = layout, http10
-	sse.Head(r, &wse.Params{CacheControl: eventsCacheControl})
+	o := streaming.NewOptions(nil, true)
+	o.Head(r)
 	r.Body, r.Length = sse.AppendRetry(nil, streaming.RetryTime()), http1.LengthLast
 }
 
@@ -159,15 +155,9 @@ func EventSourceRefusal(request []byte) []byte {
 // serve method returns.
 type eventRequest struct {
 	w      *Worker
-	conn   eventConn
+	conn   *exchange
 	req    *request
 	stream *streaming.EventStream // stream is the client's event stream, once it has been found or opened.
-}
-
-// An eventConn has the methods of an HTTP connection that an [eventRequest] uses.
-type eventConn interface {
-	streamer
-	notePending(head *http1.Request)
 }
 
 // serve admits the client, and then opens a new stream or reconnects it to the one in its URL.
@@ -179,7 +169,7 @@ func (e *eventRequest) serve() outcome {
 	}
 	req.Since = lastEventID(req.Head, req.header("Last-Event-ID"))
 	if req.target.Events.Session {
-		e.stream = w.Emulation.EventStream(&req.target.Events.ID, &req.route.Route)
+		e.stream = w.Streams.EventStream(&req.target.Events.ID, &req.route.Route)
 		if e.stream != nil {
 			req.owners = w.ownersOf(e.stream)
 		}
@@ -208,7 +198,7 @@ func (e *eventRequest) open() outcome {
 		return then
 	}
 	w.res.Cookies = appendCookies(handshake, w.res.Cookies)
-	s := w.Emulation.NewEventStream(&req.route.Route, req.Client.RemoteAddr(), req.source)
+	s := w.Streams.NewEventStream(&req.route.Route, req.Client.RemoteAddr(), req.source)
 	e.stream = s
 	s.Hold(&req.admission.claim)
 	w.text = w.text[:0]
@@ -232,14 +222,12 @@ func (e *eventRequest) open() outcome {
 // of any queued events.
 func (e *eventRequest) attach(first []byte) {
 	w, c, req := e.w, e.conn, e.req
-	p := new(req.streamParams())
-	if req.source && p.CacheControl == nil {
-		p.CacheControl = eventsCacheControl
-	}
-	sse.Head(&w.res.Reply, p)
+	query, inPath := req.target.Tokens()
+	o := streaming.NewOptions(req.header("User-Agent"), req.source, query, inPath)
+	o.Head(&w.res.Reply)
 	w.res.Fields = req.route.Response.Apply(w.res.Fields, headers.Login{})
 	w.res.Cookies = append(w.res.Cookies, req.cookie)
 	w.Out = w.Out[:0]
 	w.render()
-	e.stream.Stream(req.Client, p, first, req.route.SecureURL, func(n int) { c.release(req, n, first != nil) })
+	e.stream.Stream(req.Client, &o, first, req.route.SecureURL, func(n int) { c.release(req, n, first != nil) })
 }

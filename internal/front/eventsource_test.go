@@ -175,7 +175,7 @@ func TestEventSourceComesBack(t *testing.T) {
 	}{
 		{"member full", served(func(_ *Route, w *Worker) { w.options.Full = func() bool { return true } }), "503", false},
 		{"member draining", served(func(r *Route, _ *Worker) { r.Draining.Store(true) }), "503", false},
-		{"too many wait", served(func(_ *Route, w *Worker) { w.Emulation.MaxWaiting = 0 }), "503", false},
+		{"too many wait", served(func(_ *Route, w *Worker) { w.Streams.MaxWaiting = 0 }), "503", false},
 		{"login server away", guarded(503), "503", false},
 		{"too many logins", guarded(429), "429", false},
 		{"service withdrawn", served(func(r *Route, _ *Worker) { r.Unbound.Store(true) }), "404", false},

@@ -7,6 +7,7 @@ import (
 
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/session/streaming"
 	"github.com/kzfast/kzfast/internal/util/buffers"
 	"github.com/kzfast/kzfast/internal/util/reuse"
 )
@@ -19,9 +20,9 @@ type exchange struct {
 	port  *Port
 	state exchangeState
 
-	halfClosed   bool // The client has sent a FIN, but may still be waiting for its response.
-	lastEmulated bool // The last response belonged to an emulated WebSocket.
-	bodyUnread   bool // The current request's body has not been read to the end. See [exchange.answer].
+	halfClosed  bool            // The client has sent a FIN, but may still be waiting for its response.
+	lastCarrier session.Carrier // lastCarrier is the kind of client that got the last response.
+	bodyUnread  bool            // The current request's body has not been read to the end. See [exchange.answer].
 
 	gen    uint32         // gen is incremented on reuse, so that a late callback can tell that its connection is gone.
 	client netip.AddrPort // client caches the result of [exchange.remoteAddr].
@@ -38,8 +39,11 @@ type exchange struct {
 	companion *companion
 
 	// In stateReady, at most one of the next two fields owns the current request and gets the connection's events.
-	rc  *requestContext // Set while an HTTP handler, such as the proxy or the file server, serves the request.
-	wse wseState        // wse is active while the request is an upload or a long poll of an emulated WebSocket.
+	rc   *requestContext // Set while an HTTP handler, such as the proxy or the file server, serves the request.
+	held Holder          // Set while the [Extension] serves the request, and cannot respond yet.
+
+	// lastSession is the session of the last request, if that session may need the connection for another one.
+	lastSession *streaming.Core
 
 	// The remaining fields describe the current request.
 	requestStart time.Time     // requestStart is when the request head was complete.
@@ -137,16 +141,6 @@ func (x *exchange) release(req *request, n int, beginsSession bool) {
 	x.recycle()
 }
 
-// generation returns a number that changes when x is recycled, so that a late callback can tell that its connection is
-// gone.
-func (x *exchange) generation() uint32 { return x.gen }
-
-// buffered returns the connection's input buffer, for a protocol handler that reads a request body itself.
-func (x *exchange) buffered() *inputBuffer { return &x.in }
-
-// emulated returns the connection's state for KAAZING's WebSocket emulation.
-func (x *exchange) emulated() *wseState { return &x.wse }
-
 // Data handles bytes from the client. It passes them to the request in progress, buffers them while that request waits,
 // or parses them as new requests.
 func (x *exchange) Data(p []byte) {
@@ -156,10 +150,10 @@ func (x *exchange) Data(p []byte) {
 	case x.rc != nil:
 		x.rc.data(p)
 		return
-	case x.wse.up != nil:
-		x.wse.up.data(p)
+	case x.held != nil:
+		x.held.Data(p)
 		return
-	case x.wse.poll != nil, x.state > stateReadingBody:
+	case x.state > stateReadingBody:
 		x.appendPipelined(p)
 		return
 	}
@@ -211,7 +205,7 @@ func (x *exchange) serveRequests(p []byte) {
 			return
 		}
 		x.setState(stateReady)
-		x.wse.session = nil
+		x.lastSession = nil
 		x.in.next, x.bodyUnread = int32(n), w.req.HasBody()
 		x.findClient(&w.req)
 		if w.options.RequestIDHeader != "" {
@@ -227,9 +221,7 @@ func (x *exchange) serveRequests(p []byte) {
 		case ended:
 			return
 		case waits:
-			if x.wse.poll != nil {
-				x.bufferPipelined(p[x.in.next:])
-			} else if x.state == stateAwaitingLogin || x.state == stateAwaitingBackend {
+			if x.state == stateAwaitingLogin || x.state == stateAwaitingBackend {
 				x.bufferPipelined(p)
 			}
 			return
@@ -310,8 +302,9 @@ func (x *exchange) abandon() {
 	if x.rc != nil {
 		x.cancelRequest(session.ByClient)
 	}
-	if x.wse.isActive() {
-		x.wse.abort()
+	if h := x.held; h != nil {
+		x.held = nil
+		h.Cancel()
 	}
 }
 
@@ -352,7 +345,7 @@ func (x *exchange) Timeout() {
 	case x.rc != nil:
 		x.rc.timeout()
 		return
-	case x.wse.timeout():
+	case x.held != nil && x.held.Timeout():
 		return
 	case x.state == stateDelayed:
 		x.resume()
@@ -360,7 +353,7 @@ func (x *exchange) Timeout() {
 	case x.timeOutSubrequest():
 		return
 	}
-	if x.in.isEmpty() && x.wse.up == nil {
+	if x.in.isEmpty() && x.held == nil {
 		x.timeOutIdle()
 		return
 	}

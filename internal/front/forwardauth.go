@@ -7,7 +7,6 @@ import (
 
 	"github.com/kzfast/kzfast/internal/httpproto/headers"
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
-	"github.com/kzfast/kzfast/internal/httpproto/httpxe"
 	"github.com/kzfast/kzfast/internal/session/loophttp"
 )
 
@@ -46,14 +45,14 @@ func checkForwardAuth(_ *Worker, req *request) verdict {
 	switch {
 	case auth == nil, auth == req.admission.leftToOwner:
 		return admitted
-	case req.form == formInner && req.inner.outer.authID == auth.ID:
+	case req.form == formInner && req.nested.authID == auth.ID:
 		// The outer handshake, which had the cookies, has already been authorized.
-		req.Principal = req.inner.outer.user
+		req.Principal = req.nested.user
 		return admitted
 	case req.Head == nil:
 		return req.refuse(Refusal{Reason: LoginPutOff, Denial: authOutdated, Status: http.StatusServiceUnavailable})
 	}
-	s := req.waiter.(*exchange).subrequestTo(auth, subject{req.target.IsOfSession, string(req.target.OtherHost(req.route))})
+	s := req.conn().subrequestTo(auth, subject{req.target.IsOfSession, string(req.target.OtherHost(req.route))})
 	failedInReload := s.state == subrequestFailed && s.auth != auth
 	if s.state == subrequestUnsent || failedInReload { // A reload closes the old connection pool, so try the new one.
 		s.send(auth, req)
@@ -76,8 +75,8 @@ func (req *request) describeTo(x *exchange) headers.AuthRequest {
 	head := req.Head
 	r := headers.AuthRequest{Method: req.target.Method, Path: req.target.RawPath, Query: head.RawQuery, Addr: x.remoteAddr().Addr(), Received: head.Headers()}
 	r.Host, r.Secure = req.target.Public(req.route)
-	if req.via == httpxe.Enveloped {
-		r.Received = req.envelopedFields()
+	if e := req.target.Envelope; e != nil {
+		r.Received = e.Fields()
 	}
 	return r
 }

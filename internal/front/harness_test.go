@@ -149,7 +149,7 @@ const testDate = "Thu, 01 Jan 2026 00:00:00 GMT"
 
 func newTestWorker() (*Worker, *stillLoop) {
 	l := &stillLoop{now: time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)}
-	w := NewWorker(l, 0, &Options{Server: "Kaazing Gateway", KaazingReason: true, HeadTimeout: 5 * time.Second, IdleTimeout: 30 * time.Second, DetachTimeout: time.Minute})
+	w := NewWorker(l, 0, &Options{Server: "Kaazing Gateway", KaazingReason: true, HeadTimeout: 5 * time.Second, IdleTimeout: 30 * time.Second, DetachTimeout: time.Minute, Extension: NewKaazing})
 	w.CloseTimeout = 5 * time.Second
 	return w, l
 }

@@ -41,11 +41,11 @@ func CloseIfIdle(h session.Handler) ConnState {
 		return ConnOther
 	case x.rc != nil && x.rc.route.Admin:
 		return ConnOther
-	case !x.in.isEmpty() || x.rc != nil || x.wse.isActive():
+	case !x.in.isEmpty() || x.rc != nil || x.held != nil:
 		return ConnActive
 	case x.state == stateNew:
 		return ConnNew
-	case outlastsDrain(x.w, x.lastEmulated):
+	case x.w.outlastsDrain(x.lastCarrier):
 		return ConnIdle
 	}
 	if left := x.respondedAt + reuseGrace - x.w.Loop.Now().Sub(epoch); left > 0 && x.respondedAt != 0 {
@@ -56,22 +56,19 @@ func CloseIfIdle(h session.Handler) ConnState {
 	return ConnIdle
 }
 
-// outlastsDrain reports whether a drain leaves a connection open between requests. It does so if the last response
-// belonged to an emulated WebSocket, while the event loop has such sessions. The client is about to acknowledge our
-// CLOSE in a new request, which would be lost if the connection closed.
-func outlastsDrain(w *Worker, isEmulated bool) bool {
-	return isEmulated && w.Emulation.HasWebSockets()
+// outlastsDrain reports whether a drain leaves a connection open after a response to the given kind of client.
+func (w *Worker) outlastsDrain(c session.Carrier) bool {
+	return w.extension != nil && w.extension.OutlastsDrain(c)
 }
 
-// expectedRequestPoll is how often a connection past its keep-alive timeout checks whether its emulated WebSocket still
-// expects a request from the client.
+// expectedRequestPoll is how often a connection past its keep-alive timeout checks whether its session still awaits a request.
 const expectedRequestPoll = 500 * time.Millisecond
 
-// timeOutIdle closes a connection whose keep-alive timeout has expired, unless a WebSocket that is emulated over HTTP
-// still expects a request on it. A request that raced with the close would be lost and fail the session, because
-// clients need not repeat a POST. The session's own timeouts bound the wait.
+// timeOutIdle closes a connection whose keep-alive timeout has expired, unless a session still expects a request on it.
+// A request that raced with the close would be lost and fail the session, because clients need not repeat a POST. The
+// session's own timeouts bound the wait.
 func (x *exchange) timeOutIdle() {
-	if x.wse.awaitsRequest() {
+	if x.lastSession != nil && x.w.extension.AwaitsRequest(x.lastSession) {
 		x.t.SetTimeout(expectedRequestPoll)
 		return
 	}

@@ -85,7 +85,7 @@ func (x *exchange) resumePipelined() {
 	x.t.Resume()
 	gen := x.gen
 	x.w.Loop.Post(func() {
-		if x.gen == gen && !x.wse.isActive() && !x.in.isEmpty() {
+		if x.gen == gen && x.held == nil && !x.in.isEmpty() {
 			x.Data(nil)
 		}
 	})

@@ -67,15 +67,22 @@ func (r *Route) credentials(q *http1.Request) []byte {
 
 // credentials returns the request's credentials for the authenticator of its route, or nil.
 func (req *request) credentials() []byte {
-	if req.Head == nil {
-		return req.inner.authorization
+	switch req.form {
+	case formStream:
+		return nil
+	case formInner:
+		return req.nested.credentials
 	}
-	if i := slices.IndexFunc(req.enveloped, isAuthorization); i >= 0 {
-		if slices.ContainsFunc(req.enveloped[i+1:], isAuthorization) {
+	var inner []http1.Field
+	if e := req.target.Envelope; e != nil {
+		inner = e.Inner().Headers()
+	}
+	if i := slices.IndexFunc(inner, isAuthorization); i >= 0 {
+		if slices.ContainsFunc(inner[i+1:], isAuthorization) {
 			// With two headers, the backend might use the one that was not checked.
 			return nil
 		}
-		return req.enveloped[i].Value
+		return inner[i].Value
 	}
 	return req.route.credentials(req.Head)
 }

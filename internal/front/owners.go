@@ -7,7 +7,6 @@ import (
 
 	"github.com/kzfast/kzfast/internal/httpproto/headers"
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
-	"github.com/kzfast/kzfast/internal/httpproto/httpxe"
 	"github.com/kzfast/kzfast/internal/session"
 )
 
@@ -22,7 +21,7 @@ const ownRules = ruleSet(1<<rulePath | 1<<ruleAvailable | 1<<ruleOwners | 1<<rul
 // login at the request's own route comes later, and determines the user's name.
 func checkOwners(w *Worker, req *request) verdict {
 	if req.form == formInner { // The outer handshake has already passed these checks.
-		req.logIn(&req.inner.outer.login)
+		req.logIn(&req.nested.login)
 		return admitted
 	}
 	own := req.route
@@ -84,13 +83,13 @@ func (x *exchange) prepareHeaders(req *request) (ok bool) {
 	if (req.route.IsHTTPProxy || req.route.Forwards) && req.route.Request.Filters(req.grants) {
 		req.dropUntrustedForwarding()
 	}
-	isEnveloped := req.via == httpxe.Enveloped && req.route.Forwards && req.purpose == forSession
+	isEnveloped := req.target.Envelope != nil && req.route.Forwards && req.purpose == forSession
 	if x.admission.subrequests == nil && len(req.grants) == 0 && !isEnveloped && req.route.Request.Foreign == nil {
 		return true
 	}
 	fields := req.Head.Headers()
 	if isEnveloped {
-		fields = req.envelopedFields()
+		fields = req.target.Envelope.Fields()
 	}
 	fields = x.admission.applySubrequests(x.w, req, req.route.Request.Foreign.Filter(fields))
 	hasOwners := len(req.grants) > 0 && req.route.Balancer == nil && req.purpose&(forSession|forResponse) != 0

@@ -4,8 +4,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/kzfast/kzfast/internal/kaazing/emulation"
 	"github.com/kzfast/kzfast/internal/session"
-	"github.com/kzfast/kzfast/internal/session/streaming"
 )
 
 func TestAPauseAdvancesTheHeartbeatOfAnEmulatedWebSocket(t *testing.T) {
@@ -14,7 +14,7 @@ func TestAPauseAdvancesTheHeartbeatOfAnEmulatedWebSocket(t *testing.T) {
 	down := created(t, w, l, route, "cbm", "").stream("", "")
 	before := down.text()
 	w.Walk(func(s session.Session) bool {
-		s.(*streaming.WebSocket).SendHeartbeatEarlier(time.Hour)
+		s.(*emulation.WebSocket).SendHeartbeatEarlier(time.Hour)
 		return true
 	}, func() {})
 	l.settle()

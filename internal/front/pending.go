@@ -163,7 +163,7 @@ type waitProbe struct {
 }
 
 var (
-	waitProbeFields = fieldsOf([]byte("Cache-Control:no-store\nAccess-Control-Allow-Origin:*\nAccess-Control-Expose-Headers:" + waitHeader + "\n"))
+	waitProbeFields = FieldsOf([]byte("Cache-Control:no-store\nAccess-Control-Allow-Origin:*\nAccess-Control-Expose-Headers:" + waitHeader + "\n"))
 	// waitComment is the keepalive: an empty comment in an event stream, the content type that proxies are least likely
 	// to buffer.
 	waitComment = []byte(":\n\n")

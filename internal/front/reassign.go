@@ -9,8 +9,10 @@ func (w *Worker) Reconfigure(o *Options) {
 	o.setDefaults()
 	o.strays = w.options.strays
 	w.options, w.name, w.ResponseTimeout = o, []byte(o.Server), o.HeadTimeout
-	w.Emulation.DetachTimeout, w.Emulation.Logger = o.DetachTimeout, o.Logger
-	w.extended.dropPhases()
+	w.Streams.DetachTimeout, w.Streams.Logger = o.DetachTimeout, o.Logger
+	if w.extension != nil {
+		w.extension.Reconfigure()
+	}
 	// Clear the pools and the scratch memory, which would keep the old configuration from being garbage collected.
 	w.requestContexts.Clear()
 	w.authRequest = subrequestScratch{}

@@ -99,6 +99,9 @@ func (f *Refusal) Answer() int {
 	return f.Reason.status()
 }
 
+// Challenge returns the WWW-Authenticate value of a refused login, and whether the client may try again.
+func (f *Refusal) Challenge() (value string, ok bool) { return f.challenge, f.answerable }
+
 // refused tells the gateway why a client is turned away. req is nil if no request has been understood.
 func (x *exchange) refused(why Reason, route *Route, req *request, err error) {
 	x.w.tell(Refusal{Reason: why, Route: route, Client: x.t, Err: err}, req)

@@ -17,7 +17,8 @@ func (r *response) respondToRefusal(req *request) outcome {
 	case f.subrequest != nil:
 		return r.passRefusal(f.subrequest)
 	case f.response != nil && req.form == formEmulated && f.response.Status != http.StatusNotFound:
-		return r.refuseWSE(f.response)
+		req.onError(&r.Reply, f.response)
+		return answered
 	case f.response != nil && req.form == formHandler && f.response.Status == http.StatusForbidden:
 		return r.forbid()
 	case f.response != nil:

@@ -8,6 +8,7 @@ import (
 	"github.com/kzfast/kzfast/internal/httpproto/headers"
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/session/websocket"
 	"github.com/kzfast/kzfast/wsproto"
 )
 
@@ -44,7 +45,7 @@ func (z rendezvous) accept(c upgrader, req *request) outcome {
 	t, route, r, early := req.Client, req.route, req.Head, req.early()
 	w, protocol := z.w, z.acceptor.Subprotocol()
 	a := wsproto.Answer{
-		Protocol: firstSubprotocol(headers.Offered(r), func(name string) bool { return name == protocol }),
+		Protocol: websocket.FirstSubprotocol(headers.Offered(r), func(name string) bool { return name == protocol }),
 		Server:   w.server(route), Date: w.Date(), IsKaazing: w.options.KaazingReason,
 	}
 	w.Out = a.Append(w.Out[:0], r)

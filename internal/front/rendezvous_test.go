@@ -28,7 +28,7 @@ func (m *meetingPlace) AcceptTunnel(session.Transport) session.Handler {
 func meetingRoute() (*Route, *meetingPlace) {
 	route, _ := echoRoute()
 	m := new(meetingPlace)
-	route.Service, route.Rendezvous, route.NoExtended, route.NoEmulated = nil, m, true, true
+	route.Service, route.Rendezvous, route.Extension = nil, m, KaazingOptions(KaazingSettings{NoExtended: true, NoEmulated: true})
 	return route, m
 }
 

@@ -7,12 +7,10 @@ import (
 	"github.com/kzfast/kzfast/internal/front/resolve"
 	"github.com/kzfast/kzfast/internal/httpproto/headers"
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
-	"github.com/kzfast/kzfast/internal/httpproto/httpxe"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/session/resume"
 	"github.com/kzfast/kzfast/internal/session/streaming"
 	"github.com/kzfast/kzfast/internal/transport"
-	"github.com/kzfast/kzfast/wsproto/wse"
 )
 
 // A request is the [session.Request] being served, plus the state that only this package needs: its target, its
@@ -31,10 +29,10 @@ type request struct {
 	// The following fields are inputs and results of the access checks.
 	form      form
 	purpose   purpose
-	port      *Port       // port is the listener that accepted the client. It is nil whenever target is nil.
-	admission *admission  // admission records the access checks already passed, and survives while the request waits.
-	waiter    loginWaiter // waiter is nil if the request cannot wait for a login server.
-	inner     innerRequest
+	port      *Port           // port is the listener that accepted the client. It is nil whenever target is nil.
+	admission *admission      // admission records the access checks already passed, and survives while the request waits.
+	waiter    loginWaiter     // waiter is nil if the request cannot wait for a login server.
+	nested    *Nested         // nested is set for formInner.
 	refusal   Refusal         // refusal is set when a rule refuses the request.
 	grants    []headers.Owner // grants has the login and header rules of each route in owners that has admitted the request.
 	atOwner   bool            // Set while route temporarily points to another route that the URL could match, to check its rules.
@@ -52,9 +50,9 @@ type request struct {
 	resume          resume.Request
 	addsLastEventID bool // The preflight response has to allow Last-Event-ID. See allowLastEventID.
 
-	// These fields are for KAAZING's WebSocket emulation over HTTP.
-	createParams wse.CreateResult
-	enveloped    []http1.Field // enveloped holds the headers of a request that was wrapped in the body of another.
+	// These fields are from the [Intent] of a request that the extension serves.
+	fault   *http1.StatusError
+	onError func(*http1.Reply, *http1.StatusError)
 }
 
 // A form is the protocol in which a request is made. It determines the order of the access checks and the format of
@@ -63,9 +61,9 @@ type form uint8
 
 const (
 	formHandshake form = iota // An ordinary WebSocket handshake (RFC 6455).
-	formOuter                 // A WebSocket handshake that KAAZING's extended handshake will follow.
-	formInner                 // KAAZING's extended handshake, sent inside the WebSocket.
-	formEmulated              // A request of a WebSocket that is emulated over HTTP.
+	formOuter                 // A WebSocket handshake that a [Nested] one will follow.
+	formInner                 // A [Nested] handshake, sent inside the WebSocket.
+	formEmulated              // A request of a session that the [Extension] carries over HTTP.
 	formEvents                // A request for an event stream.
 	formHandler               // Any request, including an upgrade, for an HTTP handler such as the proxy.
 	formPlain                 // Other plain HTTP: at a balancer, or for the cookie helper or the access policy file.
@@ -82,7 +80,7 @@ const (
 	forResponse                           // The request asks for a single HTTP response.
 	forBalancer                           // The request asks a balancer to choose a member.
 	forTunnel                             // The request opens a reverse tunnel from another gateway.
-	forEventReconnect                     // The request reconnects to an event stream of package emulation.
+	forEventReconnect                     // The request reconnects to an event stream of package streaming.
 	forResume                             // The request resumes a session of package resume.
 	forAck                                // The request acknowledges data. The session's secret replaces a login.
 	forMessages                           // The request carries messages of an existing session, or uses the cookie helper.
@@ -104,7 +102,7 @@ func (x *exchange) begin(head *http1.Request, raw []byte, headLen int) *request 
 	} else {
 		t.Resolve(head, x.port.Routes.Load(), req)
 	}
-	req.upgrade, req.via, req.legacy = t.IsHandshake && head.Minor > 0, t.Via, t.Params.Legacy && t.Endpoint != resolve.EndpointHandler
+	req.upgrade, req.wrapping = t.IsHandshake && head.Minor > 0, t.Overrides.Wrapping
 	req.setTarget(t)
 	return req
 }
@@ -129,50 +127,14 @@ func (req *request) setSessionPurpose() {
 	}
 }
 
-// envelopedFields returns the headers of a request that is wrapped in the body of another, plus those that it inherits
-// from the outer request.
-func (req *request) envelopedFields() []http1.Field {
-	return httpxe.Merge(req.enveloped, req.Head.Headers())
-}
-
-// unwrapEnvelope parses into e the real HTTP request that a KAAZING client has wrapped in the body of req.
-func (req *request) unwrapEnvelope(e *httpxe.Envelope) (err error) {
-	req.body, err = req.target.Unwrap(e, req.body)
-	if err == nil {
-		req.enveloped = e.Headers()
-		req.setTarget(req.target)
-	}
-	return err
-}
-
 // header returns the first value of the named header, or nil. For a request that is wrapped in the body of another, the
 // inner headers take precedence.
 func (req *request) header(name string) []byte {
-	if req.via == httpxe.Enveloped {
-		if v, ok := http1.Find(req.enveloped, name); ok {
-			return v
-		}
-		if !httpxe.Inherits([]byte(name)) {
-			return nil
-		}
+	if e := req.target.Envelope; e != nil {
+		return e.Header(name)
 	}
 	v, _ := req.Head.Header(name)
 	return v
-}
-
-// streamParams returns the client's parameters for a streaming response, adjusted for the quirks of its browser.
-func (req *request) streamParams() wse.Params {
-	p := req.target.Params
-	p.ForBrowser(req.header("User-Agent"))
-	return p
-}
-
-// contentType returns the media type of the request body. A query parameter may override the Content-Type header.
-func (req *request) contentType() []byte {
-	if req.via != httpxe.Enveloped && req.target.Params.RequestType != nil {
-		return req.target.Params.RequestType
-	}
-	return req.header("Content-Type")
 }
 
 // A target is the result of routing a request: its method, host, path and route. Only package resolve modifies it.
@@ -184,6 +146,12 @@ func (req *request) setTarget(t *target) {
 	req.target, req.route, req.owners = t, t.Route, t.Owners
 	t.Describe(&req.Request)
 }
+
+// Decoder returns the server's extension, or nil.
+func (req *request) Decoder() resolve.Decoder[*Route] { return req.conn().w.extension }
+
+// conn returns the connection of a request that has a target.
+func (req *request) conn() *exchange { return req.waiter.(*exchange) }
 
 // IsSecure reports whether the request has arrived at a port whose clients use TLS.
 func (req *request) IsSecure() bool { return req.port.Secure }

@@ -88,7 +88,7 @@ func (rc *requestContext) bodyTimeout() time.Duration {
 	case !rc.paused && rc.route.GRPC:
 		return 0
 	case !rc.paused:
-		return contentTimeout
+		return BodyTimeout
 	case rc.IsWaiting():
 		return resetPoll
 	}

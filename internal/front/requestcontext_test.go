@@ -120,7 +120,7 @@ func TestTimeForContentStandsStill(t *testing.T) {
 		t.Errorf("paused: %v, ends in %v", c.paused, c.timeout)
 	}
 	site.visit.Resume()
-	if c.paused || c.timeout != contentTimeout {
+	if c.paused || c.timeout != BodyTimeout {
 		t.Errorf("behind that, paused: %v, ends in %v", c.paused, c.timeout)
 	}
 }

@@ -42,9 +42,9 @@ type resumeAttempt struct {
 // A resumeConn has the methods of an HTTP connection that a [resumeAttempt] uses. The connection may be handed to a
 // WebSocket session, a relay or another event loop, or may carry the rest of an interrupted response.
 type resumeConn interface {
-	admitter
 	upgrader
 	relayedConn
+	admit(req *request) (then outcome, ok bool)
 	moveTo(loop int, p []byte) outcome
 	newRequestContext(req *request) *requestContext
 	afterHandlerCall(rc *requestContext, req *request, handler loophttp.RequestHandler) outcome
@@ -196,7 +196,7 @@ func (r *resumeAttempt) continueSocket(s *resume.Socket) outcome {
 func (r *resumeAttempt) handshakeResponse(protocol string) wsproto.Answer {
 	w, req, route := r.w, r.req, r.req.route
 	return wsproto.Answer{
-		Protocol: route.Subprotocols.selected(protocol, headers.Offered(req.Head)),
+		Protocol: route.Subprotocols.Selected(protocol, headers.Offered(req.Head)),
 		Headers:  req.withRenewed(route.handshakeFields(nil, append(slices.Clip(req.cors), req.resumeField()))), Server: w.server(route), Date: w.Date(),
 
 		IsKaazing: w.options.KaazingReason,

@@ -12,7 +12,7 @@ import (
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/session/loophttp"
 	"github.com/kzfast/kzfast/internal/session/resume"
-	"github.com/kzfast/kzfast/wsproto/wsx"
+	"github.com/kzfast/kzfast/internal/session/websocket"
 )
 
 // A Port is one listening address and the routes behind it. Its fields are
@@ -110,7 +110,7 @@ type Route struct {
 	KeepAlive    time.Duration // KeepAlive is the option http.keepalive.timeout.
 	MaxBody      int64         // MaxBody is kz:request.body.max in bytes, or 0 for no limit.
 	Rate         int64         // Rate is tcp.maximum.outbound.rate in bytes per second, or 0 for no limit.
-	Subprotocols Subprotocols
+	Subprotocols websocket.Subprotocols
 	// Request has the rules for request headers. The HTTP handler or the service applies them to the route's own
 	// requests. This package applies them to other routes' requests whose URL could match this route. See owners.go.
 	Request headers.Rules
@@ -123,13 +123,10 @@ type Route struct {
 	BackendCompression bool
 	Compresses         bool // Compresses (kz:compression) enables gzip and zstd for the HTTP handler's responses.
 	// GRPC is set if the HTTP handler forwards gRPC calls, whose request bodies have no idle timeout.
-	GRPC        bool
-	Strict      bool // Strict makes emulated WebSockets reject every deviation from their specification.
-	NoPlain     bool // NoPlain refuses plain RFC 6455 WebSockets.
-	NoExtended  bool // NoExtended turns off KAAZING's extended handshake.
-	NoEmulated  bool // NoEmulated turns off WebSocket emulation over HTTP requests.
-	NoCookieAPI bool // NoCookieAPI turns off the cookie helper below /;api/.
-	NoServer    bool // NoServer omits the Server header from responses.
+	GRPC      bool
+	NoPlain   bool // NoPlain refuses plain RFC 6455 WebSockets.
+	NoServer  bool // NoServer omits the Server header from responses.
+	Extension any  // Extension has the route's settings for the [Extension], which alone reads them.
 }
 
 // MatchCriteria returns the properties of r that determine which requests it matches.
@@ -140,13 +137,8 @@ func (r *Route) MatchCriteria() resolve.MatchCriteria {
 		HasHandler: r.Handler != nil, IsBalancer: r.Balancer != nil, IsEvents: r.Events, IsWebSocket: strings.HasPrefix(r.Accept, "ws"),
 		IsAdmin: r.Admin, IsWithdrawn: r.Unbound.Load(), IsHTTPProxy: r.IsHTTPProxy, Forwards: r.Forwards, ForwardsDots: r.ForwardsDots,
 		AllowsUnusual: r.AllowsUnusual, AllowsUnusualReads: app != nil && app.HasFallback(), OnlyResumable: r.OnlyResumable,
-		HasWildcard: r.HasWildcard, NoEmulated: r.NoEmulated, NoConventions: r.NoConventions,
+		HasWildcard: r.HasWildcard, NoConventions: r.NoConventions,
 	}
-}
-
-// extensions returns the KAAZING WebSocket extensions that r supports.
-func (r *Route) extensions() wsx.Extensions {
-	return wsx.Extensions{PingPong: true, Idle: r.Options.Inactivity}
 }
 
 // A Stickiness says whether a service chooses its backends by a part of the request.

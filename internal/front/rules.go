@@ -125,7 +125,7 @@ func checkNetwork(_ *Worker, req *request) verdict {
 	return admitted
 }
 
-// checkRate applies kz:client.handshake.rate, once for each request. An extended handshake is counted only at its
+// checkRate applies kz:client.handshake.rate, once for each request. A nested handshake is counted only at its
 // outer request.
 func checkRate(w *Worker, req *request) verdict {
 	limits, charged := req.route.Options.Clients, req.admission.charged
@@ -199,7 +199,7 @@ func checkOrigin(w *Worker, req *request) verdict {
 		Method: t.Method, Host: t.Authority, Secure: req.port.Secure, Origin: t.Origin, XOrigin: t.XOrigin, Param: t.OriginParam,
 		AskedMethod: askedMethod, AskedHeaders: askedHeaders,
 		ControlRequest: hasPreflightHeaders && !req.isHandshake(),
-		AlwaysCORS:     req.target.Params.AlwaysCORS || req.source, // A browser may have been redirected here from a balancer's host.
+		AlwaysCORS:     t.Overrides.AlwaysCORS || req.source, // A browser may have been redirected here from a balancer's host.
 	})
 	if d.Verdict == origin.Refuse && req.isOwnPage(d.IsListed()) {
 		d.Verdict = origin.Allow
@@ -225,14 +225,14 @@ func checkOrigin(w *Worker, req *request) verdict {
 	return admitted
 }
 
-// checkOuterOrigin checks the origin of an extended handshake again, because a reload may have changed the policy
+// checkOuterOrigin checks the origin of a nested handshake again, because a reload may have changed the policy
 // since the outer request.
 func checkOuterOrigin(req *request) verdict {
-	outer := req.inner.outer
-	if outer.page == nil || outer.authority == nil || outer.isOwnPage {
+	outer := req.nested
+	if outer.Origin == nil || outer.authority == nil || outer.isOwnPage {
 		return admitted
 	}
-	d := origin.Decide(req.route.Origins, &origin.Request{Method: methodGet, Host: outer.authority, Secure: outer.secure, Origin: outer.page})
+	d := origin.Decide(req.route.Origins, &origin.Request{Method: methodGet, Host: outer.authority, Secure: outer.secure, Origin: outer.Origin})
 	if d.Verdict == origin.Refuse {
 		return req.refuse(Refusal{Reason: OriginRefused, Origin: d.Page})
 	}
@@ -253,7 +253,7 @@ func checkBody(_ *Worker, req *request) verdict {
 
 func exceeds(size, limit int64) bool { return limit > 0 && size > limit }
 
-// checkLogin has the route's authenticator check the credentials. For an extended handshake the check is left to the
+// checkLogin has the route's authenticator check the credentials. For a nested handshake the check is left to the
 // inner request, which carries them.
 func checkLogin(w *Worker, req *request) verdict {
 	route, a := req.route, req.admission
@@ -298,10 +298,8 @@ func checkProtocol(_ *Worker, req *request) verdict {
 		if req.purpose == forTunnel && isCrossOrigin(req.Head) {
 			return req.reject(OriginRefused, errCrossOrigin)
 		}
-	case req.form == formEmulated && req.purpose == forSession:
-		if err := req.checkCreate(); err != nil {
-			return req.refuseQuietly(err)
-		}
+	case req.fault != nil && req.purpose == forSession:
+		return req.refuseQuietly(req.fault)
 	}
 	return admitted
 }
@@ -320,7 +318,7 @@ func checkMemory(w *Worker, req *request) verdict {
 	outlivesConnection := req.form == formEmulated || req.form == formEvents
 	isFull := !req.route.Admin && w.full()
 	if !isFull && outlivesConnection {
-		isFull = !w.Emulation.MakeRoom(req.Client.RemoteAddr())
+		isFull = !w.Streams.MakeRoom(req.Client.RemoteAddr())
 	}
 	if isFull {
 		return req.refuse(Refusal{Reason: NoRoom})
@@ -329,7 +327,7 @@ func checkMemory(w *Worker, req *request) verdict {
 }
 
 // checkConnections reserves a slot in the connection limits of the client's address and user. A request at a balancer
-// needs none, unless it is an extended handshake. At a limit, a resumable session whose client is disconnected is
+// needs none, unless it is a nested handshake. At a limit, a resumable session whose client is disconnected is
 // evicted to make room.
 func checkConnections(w *Worker, req *request) verdict {
 	if req.purpose == forBalancer && req.form != formOuter {
@@ -340,7 +338,7 @@ func checkConnections(w *Worker, req *request) verdict {
 		return admitted
 	}
 	if req.form == formInner {
-		req.inner.ws.ReleaseLimits() // Give up the outer handshake's slot, which was reserved without a user.
+		req.nested.Socket.ReleaseLimits() // Give up the outer handshake's slot, which was reserved without a user.
 	}
 	claim, client := &req.admission.claim, req.Client.RemoteAddr().Addr()
 	previous := claim.Take() // A request that has waited keeps the slot that it already has.

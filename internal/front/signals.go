@@ -12,7 +12,6 @@ import (
 	"github.com/kzfast/kzfast/internal/session/resume"
 	"github.com/kzfast/kzfast/internal/session/websocket"
 	"github.com/kzfast/kzfast/wsproto"
-	"github.com/kzfast/kzfast/wsproto/wsx"
 )
 
 // Signals is the state of the control messages that the gateway inserts into a proxied WebSocket for kzfast's client
@@ -56,7 +55,7 @@ func allowsSignals(fields []http1.Field) bool {
 		switch {
 		case http1.EqualFold(f.Name, "Upgrade") && !http1.EqualFold(f.Value, "websocket"),
 			http1.EqualFold(f.Name, resume.Header),
-			http1.EqualFold(f.Name, headers.Protocol) && string(f.Value) == wsx.Subprotocol,
+			http1.EqualFold(f.Name, headers.Protocol) && string(f.Value) == websocket.NestedProtocol,
 			http1.EqualFold(f.Name, extensionsHeader) && len(f.Value) > 0 && !isOnlyDeflate(f.Value):
 			return false
 		}
@@ -124,7 +123,7 @@ func (b *bridge) greet(c session.Session) {
 	w.SetMoveToken(c, s.Mover)
 	s.AwaitsFirst = s.Greets
 	if s.Greets {
-		w.Out = wsx.AppendContinue(w.Out[:0])
+		w.Out = websocket.AppendGreeting(w.Out[:0])
 		b.conn.Write(w.Out)
 	}
 	if s.Heartbeat != nil {

@@ -7,7 +7,6 @@ import (
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/session/resume"
 	"github.com/kzfast/kzfast/internal/session/streaming"
-	"github.com/kzfast/kzfast/internal/session/websocket"
 )
 
 // A Passage hands the connections of one event loop to the new process during a binary upgrade. It extends
@@ -19,29 +18,24 @@ type Passage interface {
 	Port(number int, t session.Transport) *Port
 }
 
-// RouteOf returns the route of the session c. During KAAZING's extended handshake, c.Route is only a placeholder, and
-// RouteOf returns the real route.
+// RouteOf returns the route of the session c. During a [Nested] handshake, c.Route is only a placeholder, and RouteOf
+// returns the real route.
 func (w *Worker) RouteOf(c session.Session) *session.Route {
 	r := c.Route()
-	if p, ok := r.Service.(*phase); ok {
-		return &p.route.Route
+	if p, ok := r.Service.(Placeholder); ok {
+		return p.StandsFor()
 	}
 	return r
 }
 
 // RestoreSession restores a session from its snapshot after a binary upgrade, and attaches it to the route r.
 func (w *Worker) RestoreSession(about *session.Snapshot, r *Route, p Passage) {
+	if w.extension != nil && w.extension.Restore(about, r, p) {
+		return
+	}
 	switch what := about.What.(type) {
-	case *websocket.WebSocketSnapshot:
-		if i, ok := what.Receiver.(*KeptInner); ok {
-			i.goOn(w, about, what, r, p)
-			return
-		}
-		what.Continue(w.Worker, about, &r.Route, p)
-	case *streaming.EmulatedSnapshot:
-		w.restoreEmulated(what, about, r, p)
 	case *streaming.EventsSnapshot:
-		what.Restore(w.Emulation, about, &r.Route, p)
+		what.Restore(w.Streams, about, &r.Route, p)
 	case *resume.SocketSnapshot:
 		w.resumable.RestoreSocket(what, about, &r.Route, r.Resumption, p)
 	case *resume.StreamSnapshot:
@@ -65,7 +59,7 @@ func Replayable(h session.Handler) (t session.Transport, read []byte, ok bool) {
 	case *exchange:
 		isRetryable := h.rc != nil && h.rc.retryLen != 0 && h.rc.status == 0
 		isCommitted := h.rc != nil && !isRetryable
-		if h.state == stateDone || h.wse.isActive() || isCommitted {
+		if h.state == stateDone || h.held != nil || isCommitted {
 			return nil, nil, false
 		}
 		return h.t, slices.Clone(h.in.bytes()), true

@@ -71,7 +71,7 @@ func renew(t *testing.T, w *Worker, l *stillLoop, route *Route, conns ...*tape) 
 		s.fn = nil
 	}
 	next := NewWorker(l, w.Index, w.options)
-	next.Emulation.Loops, next.MoveTo = w.Emulation.Loops, w.MoveTo
+	next.Streams.Loops, next.MoveTo = w.Streams.Loops, w.MoveTo
 	next.SetUptime(w.Uptime())
 	for i := range list {
 		next.RestoreSession(&list[i], route, f)
@@ -344,12 +344,12 @@ func TestKeepLogin(t *testing.T) {
 func TestKeepStray(t *testing.T) {
 	c, _ := newWSE(t, "cbm", "")
 	moved := -1
-	c.w.Emulation.Loops = 1 << 20 // its id names none of the first two
+	c.w.Streams.Loops = 1 << 20 // its id names none of the first two
 	c.w.MoveTo = func(_ session.Transport, _ *Port, loop int, _ []byte) { moved = loop }
 	c.w = renew(t, c.w, c.l, c.route)
 	here := c.w
 	c.w = NewWorker(c.l, 1, here.options)
-	c.w.Emulation.Loops, c.w.MoveTo = here.Emulation.Loops, here.MoveTo
+	c.w.Streams.Loops, c.w.MoveTo = here.Streams.Loops, here.MoveTo
 	if c.stream("", ""); moved != 0 {
 		t.Errorf("moved to loop %d", moved)
 	}

@@ -5,12 +5,11 @@ import (
 	"slices"
 	"time"
 
+	"github.com/kzfast/kzfast/internal/front/resolve"
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
-	"github.com/kzfast/kzfast/internal/httpproto/httpxe"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/session/loophttp"
 	"github.com/kzfast/kzfast/internal/session/resume"
-	"github.com/kzfast/kzfast/internal/session/streaming"
 	"github.com/kzfast/kzfast/wsproto"
 )
 
@@ -18,8 +17,8 @@ import (
 // connection cannot be handed over.
 func (x *exchange) snapshotRequest(d *delivery, p session.Passage) (k session.RequestSnapshot, ok bool) {
 	k = session.RequestSnapshot{
-		Via: uint8(d.via), Legacy: d.legacy, Upgrade: d.upgrade, Close: d.close, Head: d.isHead, Carrier: d.carrier, CORS: linesOf(d.cors),
-		Renewed: linesOf(d.renewed.cookies()), Took: time.Since(x.requestStart),
+		Via: d.wrapping.Via, Legacy: d.wrapping.Legacy, Upgrade: d.upgrade, Close: d.close, Head: d.isHead, Carrier: d.carrier, CORS: LinesOf(d.cors),
+		Renewed: LinesOf(d.renewed.cookies()), Took: time.Since(x.requestStart),
 	}
 	k.Held = slices.Clone(x.in.bytes())
 	if r := x.record; r != nil {
@@ -29,38 +28,6 @@ func (x *exchange) snapshotRequest(d *delivery, p session.Passage) (k session.Re
 	k.Access.RequestID = x.requestID // A retry needs the ID even if there is no access log.
 	k.Stream, ok = p.Save(x.t)
 	return k, ok
-}
-
-// restoreEmulated restores an emulated WebSocket and its pending HTTP requests on route r after a binary upgrade.
-func (w *Worker) restoreEmulated(k *streaming.EmulatedSnapshot, about *session.Snapshot, r *Route, p Passage) {
-	k.Restore(w.Emulation, about, &r.Route, p, func(s *streaming.WebSocket) {
-		if k.Poll != nil {
-			w.restorePending(&k.Poll.Request, r, p, func(x *exchange, d delivery) {
-				x.wse.poll, x.wse.session = x.newLongPoll(d), s
-				x.wse.poll.Restore(s, x.wse.poll, k.Poll)
-			})
-		}
-		if k.Upload != nil {
-			w.restorePending(&k.Upload.Request, r, p, func(x *exchange, d delivery) {
-				x.wse.up, x.wse.session = &upload{delivery: d, h: &w.wse, conn: x, t: x.t, owned: true}, s
-				x.wse.up.Restore(s, x.wse.up, k.Upload)
-			})
-		}
-	})
-}
-
-// restorePending restores the long poll or upload in the snapshot k after a binary upgrade. It calls begin to attach
-// the request to its emulated WebSocket, unless the listener is gone.
-func (w *Worker) restorePending(k *session.RequestSnapshot, r *Route, p Passage, begin func(*exchange, delivery)) {
-	p.Continue(k.Stream, func(t session.Transport) session.Handler {
-		port := p.Port(k.Stream, t)
-		if port == nil {
-			return nil
-		}
-		x := w.restoreExchange(k, t, port)
-		begin(x, restoreDelivery(k, r))
-		return x
-	})
 }
 
 // restoreExchange returns an exchange on t whose current request is restored from k.
@@ -81,20 +48,21 @@ func (w *Worker) restoreExchange(k *session.RequestSnapshot, t session.Transport
 
 func restoreDelivery(k *session.RequestSnapshot, r *Route) delivery {
 	return delivery{
-		route: r, via: httpxe.Via(k.Via), legacy: k.Legacy, upgrade: k.Upgrade, close: k.Close, isHead: k.Head,
-		carrier: k.Carrier, cors: fieldsOf(k.CORS), renewed: newRenewal(fieldsOf(k.Renewed)), cookieLogin: hasCookieLogin(r),
+		route: r, wrapping: resolve.Wrapping{Via: k.Via, Legacy: k.Legacy}, upgrade: k.Upgrade, close: k.Close, isHead: k.Head,
+		carrier: k.Carrier, cors: FieldsOf(k.CORS), renewed: newRenewal(FieldsOf(k.Renewed)), cookieLogin: hasCookieLogin(r),
 	}
 }
 
-// linesOf encodes fields as header lines, in the format that fieldsOf parses.
-func linesOf(fields []http1.Field) (lines []byte) {
+// LinesOf encodes fields as header lines for a snapshot.
+func LinesOf(fields []http1.Field) (lines []byte) {
 	for _, f := range fields {
 		lines = append(append(append(append(lines, f.Name...), ':'), f.Value...), '\n')
 	}
 	return lines
 }
 
-func fieldsOf(lines []byte) (fields []http1.Field) {
+// FieldsOf decodes the result of [LinesOf].
+func FieldsOf(lines []byte) (fields []http1.Field) {
 	for line := range bytes.Lines(lines) {
 		name, value, _ := bytes.Cut(bytes.TrimSuffix(line, []byte{'\n'}), []byte{':'})
 		fields = append(fields, http1.Field{Name: name, Value: value})

@@ -9,8 +9,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/kzfast/kzfast/internal/kaazing/emulation"
 	"github.com/kzfast/kzfast/internal/session"
-	"github.com/kzfast/kzfast/internal/session/streaming"
 	"github.com/kzfast/kzfast/internal/testutil/testkit"
 	"github.com/kzfast/kzfast/wsproto"
 	"github.com/kzfast/kzfast/wsproto/wse"
@@ -172,8 +172,8 @@ func TestUnrulyService(t *testing.T) {
 func playUnruly(t *testing.T, seed uint64) {
 	r := rand.New(rand.NewPCG(seed, 1))
 	l := &stillLoop{now: time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)}
-	w := NewWorker(l, 0, &Options{Logger: slog.New(slog.DiscardHandler)})
-	w.Emulation.MaxWaiting = 2 + r.IntN(20)
+	w := NewWorker(l, 0, &Options{Logger: slog.New(slog.DiscardHandler), Extension: NewKaazing})
+	w.Streams.MaxWaiting = 2 + r.IntN(20)
 	u := &unruly{t: t, r: r}
 	echo, _ := echoRoute()
 	events, _ := eventsRoute()
@@ -219,7 +219,7 @@ func playUnruly(t *testing.T, seed uint64) {
 		case 4, 5, 6:
 			if len(sessions) > 0 {
 				s := sessions[r.IntN(len(sessions))]
-				var e *streaming.WebSocket
+				var e *emulation.WebSocket
 				for id, x := range emulatedSockets(w) {
 					if strings.Contains(s.up, string(id[:])) {
 						e = x

@@ -9,7 +9,6 @@ import (
 	"github.com/kzfast/kzfast/internal/session/resume"
 	"github.com/kzfast/kzfast/internal/session/websocket"
 	"github.com/kzfast/kzfast/wsproto"
-	"github.com/kzfast/kzfast/wsproto/wsx"
 )
 
 // upgrade serves a WebSocket handshake at a WebSocket service, a balancer or a reverse tunnel endpoint. Handshakes at
@@ -24,7 +23,7 @@ func (x *exchange) upgrade(req *request) outcome {
 		}
 	}
 	req.setSessionPurpose()
-	if !route.NoExtended && head.HasToken("Sec-WebSocket-Protocol", wsx.Subprotocol) {
+	if x.w.isNested(route, head) {
 		req.form = formOuter
 	}
 	if req.purpose == forSession {
@@ -39,15 +38,15 @@ func (x *exchange) upgrade(req *request) outcome {
 	case req.purpose == forBalancer:
 		return x.balance(req)
 	case req.form == formOuter:
-		return x.w.extended.accept(x, req, nil)
+		return x.w.extension.Upgrade((*Request)(req), nil)
 	}
 	return x.accept(req, arrival(head), nil)
 }
 
-var (
-	errPath        = &http1.StatusError{Status: 404, Reason: "WebSocket Upgrade Failure"}
-	errSubprotocol = &http1.StatusError{Status: 404, Reason: "WebSocket SubProtocol Not Found"}
-)
+var errPath = &http1.StatusError{Status: 404, Reason: "WebSocket Upgrade Failure"}
+
+// ErrSubprotocol refuses a client that offers none of the service's subprotocols.
+var ErrSubprotocol = &http1.StatusError{Status: 404, Reason: "WebSocket SubProtocol Not Found"}
 
 // arrival returns whether the client of r has come directly, through a relay, or by a redirect from a balancer to
 // which it would reconnect.
@@ -68,7 +67,7 @@ func arrival(r *http1.Request) session.Arrival {
 // balancer serves the client instead of redirecting it, and is otherwise empty.
 func (x *exchange) accept(req *request, how session.Arrival, location []byte) outcome {
 	w, route, head := x.w, req.route, req.Head
-	negotiated := wsx.Negotiate(head, route.extensions())
+	negotiated := websocket.Negotiate(head, &route.Route)
 	isResumable := req.beginsSocket() && !negotiated.PingPong && negotiated.Idle == 0
 	// KAAZING's ping-pong extension needs uncompressed text messages.
 	mayDeflate := (route.Compression || route.BackendCompression) && !negotiated.PingPong
@@ -100,7 +99,7 @@ func (x *exchange) accept(req *request, how session.Arrival, location []byte) ou
 		own = append(slices.Clip(own), req.resumeField())
 	}
 	a := wsproto.Answer{
-		Protocol: route.Subprotocols.selected(req.Protocol, offered), Extensions: negotiated.Lines(),
+		Protocol: route.Subprotocols.Selected(req.Protocol, offered), Extensions: negotiated.Lines(),
 		Headers: req.withRenewed(route.handshakeFields(handshake.Fields, own)), SetCookie: req.cookie, Server: w.server(route), Date: w.Date(),
 	}
 	if handshake.Cookie != nil {
@@ -114,7 +113,7 @@ func (x *exchange) accept(req *request, how session.Arrival, location []byte) ou
 	a.IsKaazing = wantsDirectives || w.options.KaazingReason
 	w.Out = a.Append(w.Out[:0], head)
 	if wantsDirectives {
-		w.Out = wsx.AppendContinue(w.Out)
+		w.Out = websocket.AppendGreeting(w.Out)
 	}
 	if beat != nil && !isResumable {
 		w.Out = wsproto.AppendFrame(w.Out, wsproto.OpText, beat)

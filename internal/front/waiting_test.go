@@ -39,7 +39,7 @@ const (
 func crowdedWorker(seats int) (*Worker, *stillLoop, *bytes.Buffer) {
 	w, l := newTestWorker()
 	log := new(bytes.Buffer)
-	w.Emulation.MaxWaiting, w.Emulation.Logger = seats, slog.New(slog.NewTextHandler(log, nil))
+	w.Streams.MaxWaiting, w.Streams.Logger = seats, slog.New(slog.NewTextHandler(log, nil))
 	return w, l, log
 }
 

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
-	"github.com/kzfast/kzfast/internal/httpproto/httpxe"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/session/resume"
 	"github.com/kzfast/kzfast/internal/session/streaming"
@@ -34,8 +33,7 @@ type Options struct {
 	HeadTimeout time.Duration
 	// IdleTimeout bounds the wait for a request's first byte, at a port that sets no timeout.
 	IdleTimeout time.Duration
-	// DetachTimeout is how long a WebSocket that is emulated over HTTP survives while its client has no request open to
-	// receive messages.
+	// DetachTimeout is how long a session of package streaming waits for its client to request the next response.
 	DetachTimeout time.Duration
 	// Full reports whether the gateway has no room for another session. All event loops call it. If it is nil, there is
 	// no limit.
@@ -71,6 +69,8 @@ type Options struct {
 	// admitted or not. It runs on the client's event loop. isRelayed says that the client has come through another
 	// member.
 	Arrived func(c Client, isRelayed bool)
+	// Extension returns the extension of a new worker. If it is nil, the server speaks only standard protocols.
+	Extension func(*Worker) Extension
 	// Logger receives the workers' log messages. If it is nil, slog.Default() is used.
 	Logger *slog.Logger
 
@@ -96,7 +96,7 @@ func (o *Options) setDefaults() {
 // used only on that loop unless a method says otherwise.
 type Worker struct {
 	*session.Worker
-	Emulation *streaming.Table // Emulation holds the emulated WebSockets and event streams, which outlive their HTTP connections.
+	Streams *streaming.Table // Streams holds the event streams, which outlive their HTTP connections.
 	// MoveTo hands a connection over to the event loop with the given index. That loop's worker opens it at p, and
 	// reads a copy of prefix first. MoveTo is nil if there is only one loop.
 	MoveTo func(t session.Transport, p *Port, loop int, prefix []byte)
@@ -120,8 +120,7 @@ type Worker struct {
 	dateUnix int64
 
 	resumable *resume.Table
-	wse       wseHandler
-	extended  extendedHandler
+	extension Extension // extension may be nil.
 
 	redirects redirectRate
 	newConns  atomic.Int32 // newConns counts the connections that have not sent a request yet.
@@ -140,7 +139,6 @@ type scratch struct {
 	serving               *buffers.Buffer // serving is the input buffer that exchange.serveBuffered is working through.
 	request               request
 	target, resumedTarget target // The routing results of the request and of the session that it resumes.
-	envelope              httpxe.Envelope
 	res                   response
 	url                   []byte
 	text                  []byte
@@ -172,14 +170,16 @@ func (w *Worker) Hold(hold bool) { w.holding.Store(hold) }
 func NewWorker(l session.Loop, index int, o *Options) *Worker {
 	o.setDefaults()
 	w := &Worker{Worker: session.NewWorker(l, index, o.HeadTimeout), options: o}
-	w.Emulation = streaming.NewTable(w.Worker, o.strays)
-	w.Emulation.DetachTimeout, w.Emulation.BodyTimeout, w.Emulation.Logger = o.DetachTimeout, contentTimeout, o.Logger
+	w.Streams = streaming.NewTable(w.Worker, o.strays)
+	w.Streams.DetachTimeout, w.Streams.Logger = o.DetachTimeout, o.Logger
 	w.name, w.resumable = []byte(o.Server), o.Resumable.NewTable(w.Worker)
 	w.exchanges = reuse.NewList(w.Reuse, maxIdleExchanges, (*exchange).reset)
 	w.requestContexts = reuse.NewList(w.Reuse, maxIdleExchanges, (*requestContext).reset)
 	w.records = reuse.NewList(w.Reuse, maxIdleExchanges, func(s *AccessRecord) { *s = AccessRecord{} })
 	w.subrequests = reuse.NewList(w.Reuse, maxIdleExchanges, (*subrequest).reset)
-	w.wse, w.extended = newWSEHandler(w), newExtendedHandler(w)
+	if o.Extension != nil {
+		w.extension = o.Extension(w)
+	}
 	w.Reuse.OnPanic(w.resetScratch)
 	w.Reuse.AddScratch(&w.url, &w.text, &w.requestIDField, &w.authRequest.text, &w.decision.Location, &w.decision.SetCookie)
 	return w

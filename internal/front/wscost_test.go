@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/session/websocket"
 	"github.com/kzfast/kzfast/internal/testutil/cost"
 	"github.com/kzfast/kzfast/wsproto"
 	"github.com/kzfast/kzfast/wsproto/wsx"
@@ -129,7 +130,7 @@ func FuzzCostHandshake(f *testing.F) {
 	f.Fuzz(func(t *testing.T, data []byte) {
 		r, g := cost.NewRecipe(data), newSocketRig()
 		g.route.Compression = true
-		g.route.Subprotocols = []Subprotocols{
+		g.route.Subprotocols = []websocket.Subprotocols{
 			{}, {Pass: true}, {Own: []string{"x", "y", "z", ""}, Pass: true, Passed: []string{"chat", "ab"}},
 		}[r.Intn(3)]
 		if r.Bool() {
@@ -215,7 +216,7 @@ func BenchmarkCostHandshake(b *testing.B) {
 	} {
 		b.Run(tt.name, func(b *testing.B) {
 			g := newSocketRig()
-			g.route.Compression, g.route.Subprotocols = true, Subprotocols{Own: []string{"x", ""}, Pass: true}
+			g.route.Compression, g.route.Subprotocols = true, websocket.Subprotocols{Own: []string{"x", ""}, Pass: true}
 			g.askBackend()
 			cost.Benchmark(b, len(tt.hostile), g.replay(tt.ordinary), g.replay(tt.hostile))
 		})

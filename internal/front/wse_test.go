@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/internal/httpproto/origin"
+	"github.com/kzfast/kzfast/internal/kaazing/emulation"
 	"github.com/kzfast/kzfast/internal/session"
-	"github.com/kzfast/kzfast/internal/session/streaming"
 	"github.com/kzfast/kzfast/internal/testutil/vendorclient"
 	"github.com/kzfast/kzfast/wsproto"
 	"github.com/kzfast/kzfast/wsproto/wse"
@@ -725,7 +725,7 @@ func TestWSEOverflow(t *testing.T) {
 	route, e := echoRoute()
 	route.Options.HeldLimit = 1 << 20
 	c := created(t, w, l, route, "cb", "")
-	var s *streaming.WebSocket
+	var s *emulation.WebSocket
 	for _, s = range emulatedSockets(c.w) {
 	}
 	m := &session.Shared{}
@@ -744,7 +744,7 @@ func TestWSEFragments(t *testing.T) {
 	c, _ := newWSE(t, "cbm", "")
 	down := c.stream("", "")
 	down.take()
-	var s *streaming.WebSocket
+	var s *emulation.WebSocket
 	for _, s = range emulatedSockets(c.w) {
 	}
 	for _, f := range []wsproto.Frame{

@@ -10,9 +10,11 @@ import (
 	"github.com/kzfast/kzfast/internal/front"
 	"github.com/kzfast/kzfast/internal/gateway/listeners/accept"
 	"github.com/kzfast/kzfast/internal/gateway/members/returns"
+	"github.com/kzfast/kzfast/internal/kaazing"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/session/loophttp"
 	"github.com/kzfast/kzfast/internal/session/mode"
+	"github.com/kzfast/kzfast/internal/session/websocket"
 	"github.com/kzfast/kzfast/wsproto"
 )
 
@@ -64,15 +66,11 @@ func (g builder) newRoute(s *service, a *conf.Accept) (_ *front.Route, err error
 		Redirects:     c.Redirect != nil,
 		MaxBody:       o.BodyMax,
 		KeepAlive:     o.KeepaliveTimeout,
-		Subprotocols:  front.Subprotocols{Own: s.protocols, Pass: s.pass || o.Protocols != nil, Passed: o.Protocols, TokenMarker: tokenMarker(c)},
+		Subprotocols:  websocket.Subprotocols{Own: s.protocols, Pass: s.pass || o.Protocols != nil, Passed: o.Protocols, TokenMarker: tokenMarker(c)},
 		Compression:   o.Compression == mode.GatewayCompression,
 		Compresses:    o.HTTPCompression && (c.HTTPProxy != nil || c.Directory != nil),
 		GRPC:          c.IsGRPC(),
-		Strict:        o.WSEStrict,
 		NoPlain:       a.Without&conf.Native != 0,
-		NoExtended:    a.Without&conf.Extended != 0,
-		NoEmulated:    a.Without&conf.Emulated != 0,
-		NoCookieAPI:   !o.CookieAPI,
 		NoServer:      !o.ServerHeader,
 	}
 	r.Request, r.NoConventions = requestRules(c), o.NoConventions
@@ -94,8 +92,10 @@ func (g builder) newRoute(s *service, a *conf.Accept) (_ *front.Route, err error
 	if r.Rate = accept.RateLimit(o.MaximumOutboundRate); r.Rate > 0 {
 		r.Options.Tune = accept.Pace(r.Rate)
 	}
-	if r.Rendezvous = g.tunnels.AcceptorOf(c); r.Rendezvous != nil || r.NoConventions {
-		r.NoExtended, r.NoEmulated, r.NoCookieAPI = true, true, true
+	r.Rendezvous = g.tunnels.AcceptorOf(c)
+	isPlain := r.Rendezvous != nil || r.NoConventions
+	r.Extension = kaazing.Options{
+		Strict: o.WSEStrict, NoExtended: isPlain || a.Without&conf.Extended != 0, NoEmulated: isPlain || a.Without&conf.Emulated != 0, NoCookieAPI: isPlain || !o.CookieAPI,
 	}
 	if c.Type == "balancer" {
 		r.Balancer, r.Subpaths = g.balancers.NewBalancer(r, c, a), g.services.accepts.Subpaths(a.URI)

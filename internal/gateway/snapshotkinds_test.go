@@ -19,6 +19,8 @@ import (
 	"github.com/kzfast/kzfast/internal/gateway/listeners/datagrams"
 	"github.com/kzfast/kzfast/internal/gateway/login"
 	"github.com/kzfast/kzfast/internal/gateway/reload/upgrade"
+	"github.com/kzfast/kzfast/internal/kaazing"
+	"github.com/kzfast/kzfast/internal/kaazing/emulation"
 	"github.com/kzfast/kzfast/internal/kaazing/wseclient"
 	"github.com/kzfast/kzfast/internal/reverse"
 	"github.com/kzfast/kzfast/internal/service/broadcast"
@@ -215,8 +217,8 @@ func (g *generator) wseDecoder(k *wse.KeptDecoder) {
 
 func (g *generator) fields() []byte { return fmt.Appendf(nil, "Name:%d\n", g.Uint32()) }
 
-func (g *generator) inner() *front.KeptInner {
-	k := random[front.KeptInner](g.sample)
+func (g *generator) inner() *kaazing.KeptInner {
+	k := random[kaazing.KeptInner](g.sample)
 	if k.CORS, k.Fields = g.fields(), g.fields(); !k.Request {
 		k.Fields, k.Host, k.Below, k.Query, k.Secure = nil, nil, nil, nil, false
 	}
@@ -248,8 +250,8 @@ func (g *generator) events(receiver any) *streaming.EventsSnapshot {
 	return k
 }
 
-func (g *generator) emulated(receiver any) *streaming.EmulatedSnapshot {
-	k := random[streaming.EmulatedSnapshot](g.sample)
+func (g *generator) emulated(receiver any) *emulation.EmulatedSnapshot {
+	k := random[emulation.EmulatedSnapshot](g.sample)
 	k.Receiver, k.Partial = receiver, g.message()
 	if g.outlet(&k.Outlet); receiver != nil {
 		g.change(&k.Outlet.High) // by its service

@@ -14,6 +14,7 @@ import (
 	"github.com/kzfast/kzfast/internal/gateway/operators/report"
 	"github.com/kzfast/kzfast/internal/gateway/operators/traffic"
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
+	"github.com/kzfast/kzfast/internal/kaazing"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/util/resolver"
 )
@@ -121,7 +122,7 @@ func (g *Gateway) startLoops() error {
 	var sessions []*session.Worker
 	for i := range e.NumLoops() {
 		w, all := front.NewWorker(accept.Loop{Loop: e.Loop(i)}, i, o), g.shared
-		w.Emulation.Loops, w.EndBy = e.NumLoops(), endBy
+		w.Streams.Loops, w.EndBy = e.NumLoops(), endBy
 		w.Stale = func(c session.Session) { all.migrateLater(w.Worker, c) }
 		g.configure(w)
 		heartbeats := &traffic.Heartbeats{Worker: w.Worker}
@@ -167,6 +168,7 @@ func (g *Gateway) frontOptions() *front.Options {
 		Refused:       g.refusals.Add,
 		Served:        report.AccessLog{Log: g.opts.Access}.Served(),
 		Arrived:       g.members.Arrived,
+		Extension:     kaazing.New,
 		Logger:        g.log,
 	}
 }

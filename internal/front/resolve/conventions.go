@@ -6,14 +6,13 @@ import (
 	"net/http"
 
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
-	"github.com/kzfast/kzfast/internal/httpproto/httpxe"
 	"github.com/kzfast/kzfast/internal/httpproto/origin"
 	"github.com/kzfast/kzfast/wsproto/sse"
-	"github.com/kzfast/kzfast/wsproto/wse"
 )
 
 // KAAZING's clients work around browser limits by conventions, such as naming the method in the path or the origin in
-// X-Origin. This file decodes them, unless the service has turned kz:kaazing.conventions off.
+// X-Origin. These decide a request's route and what its access checks see, so this file applies them, unless the service
+// has turned kz:kaazing.conventions off. What they say in the query or in an envelope, a [Decoder] reports.
 
 var methods = map[string][]byte{
 	"GET": []byte("GET"), "POST": []byte("POST"), "PUT": []byte("PUT"),
@@ -85,6 +84,60 @@ func (t *Target[R]) setMethod(method []byte) {
 	}
 }
 
+const policyPath = "/clientaccesspolicy.xml"
+
+// locateReserved routes the special paths of KAAZING's protocols, such as /;e/ and /;api/. It reports false for any
+// other path (protocol.md §0).
+func (t *Target[R]) locateReserved() bool {
+	var none R
+	i := bytes.Index(t.Path, []byte("/;"))
+	service, name := t.Path[:i+1], t.Path[min(i+2, len(t.Path)):]
+	switch {
+	case string(t.Path) == policyPath && len(t.routes.Policy(t.Authority).Body) > 0:
+		t.Endpoint = EndpointPolicy
+	case len(t.Path) == 1 && asksForBridge(t.head.RawQuery) && (t.routes.Bridge != none || t.hasConventions(t.Path)):
+		if t.routes.Bridge != none {
+			t.Endpoint, t.Route, t.criteria = EndpointHandler, t.routes.Bridge, t.routes.Bridge.MatchCriteria()
+		}
+	case i < 0:
+		return false
+	case bytes.HasPrefix(name, []byte("e/")):
+		route, r := t.servingRoute(service, KindWebSocket)
+		takesWebSockets := r.IsWebSocket || r.IsBalancer
+		if route == none || !takesWebSockets || r.NoConventions || !t.isClaimed(route, EndpointEmulation) {
+			return false
+		}
+		t.Endpoint, t.Route, t.criteria = EndpointEmulation, route, r
+	case bytes.HasPrefix(name, []byte("api/")):
+		route, r := t.servingRoute(service, KindWebSocket)
+		if route == none {
+			route, r = t.servingRoute(service, KindHTTP)
+		}
+		if route == none || r.IsWithdrawn || r.NoConventions || !t.isClaimed(route, EndpointCookies) {
+			return false
+		}
+		t.Endpoint, t.Route, t.criteria = EndpointCookies, route, r
+	default: // KAAZING reserves these paths for revalidating a login, which no service offers.
+		isReserved := bytes.HasPrefix(name, []byte("a/")) || bytes.HasPrefix(name, []byte("ae/")) || bytes.HasPrefix(name, []byte("ar/"))
+		return isReserved && t.hasConventions(t.Path)
+	}
+	return true
+}
+
+// hasConventions reports whether KAAZING's conventions apply to path. They do unless its HTTP route has turned them
+// off.
+func (t *Target[R]) hasConventions(path []byte) bool {
+	var none R
+	route, _ := t.routes.Route(t.Authority, path, KindHTTP)
+	return route == none || !route.MatchCriteria().NoConventions
+}
+
+// asksForBridge reports whether a query on "/" requests a helper page that KAAZING's JavaScript client uses for
+// cross-origin requests (protocol.md §1.9).
+func asksForBridge(query []byte) bool {
+	return bytes.HasPrefix(query, []byte(".kr=")) || bytes.Contains(query, []byte("&.kr="))
+}
+
 // applyConventions decodes KAAZING's overrides in the query, the headers and the path suffix, once the route is known.
 func (t *Target[R]) applyConventions() {
 	if t.Endpoint == EndpointEvents {
@@ -109,15 +162,16 @@ func (t *Target[R]) applyBridgeOrigin() {
 }
 
 func (t *Target[R]) applyToHandler() {
-	_ = t.Params.Parse(t.head.RawQuery) // Ignore the error: the query belongs to the application, which may use any values.
-	t.OriginParam = t.Params.Origin
+	if len(t.head.RawQuery) > 0 {
+		t.decode() // Ignore invalid tokens: the query belongs to the application, which may use any values.
+	}
 	xOrigin, has := t.head.Header("X-Origin")
 	if !has {
 		return
 	}
 	method := t.Method
-	if t.Params.Method != "" && !t.hasMethodInPath() {
-		method = methods[t.Params.Method]
+	if t.Overrides.Method != "" && !t.hasMethodInPath() {
+		method = methods[t.Overrides.Method]
 	}
 	if !t.allowsMethodOverride(method) {
 		if !bytes.Equal(t.Origin, opaqueOrigin) { // Record X-Origin, or other routes could take the request for same-origin.
@@ -136,24 +190,17 @@ func (t *Target[R]) applyToHandler() {
 var errQuery = http1.NewStatusError(http.StatusBadRequest, errors.New("query token out of range"))
 
 func (t *Target[R]) applyToEmulation() {
-	head := t.head
-	if t.Params.Parse(head.RawQuery) != nil {
+	if !t.decode() {
 		t.Fault = errQuery
 		return
 	}
 	if t.Endpoint == EndpointEmulation {
-		t.Emulated = wse.ParsePath(t.Path)
 		t.Resource = t.Path[:max(bytes.Index(t.Path, []byte("/;e/")), len(t.criteria.Path))]
 	}
-	_ = t.Params.Parse(t.Emulated.Params) // An invalid sequence number in the path is treated as missing.
-	_ = t.Params.Parse(t.Events.Params)
-	if t.Params.Method != "" {
-		t.setMethod(methods[t.Params.Method])
+	if t.Overrides.Method != "" {
+		t.setMethod(methods[t.Overrides.Method])
 	}
-	xOrigin, has := head.Header("X-Origin")
-	contentType, _ := head.Header("Content-Type")
-	t.XOrigin, t.OriginParam = xOrigin, t.Params.Origin
-	t.Via = httpxe.Detect(head.Method, contentType, t.Params.RequestType, has || t.OriginParam != nil)
+	t.XOrigin, _ = t.head.Header("X-Origin")
 	t.distrustEmbedded()
 }
 
@@ -166,7 +213,7 @@ func (t *Target[R]) distrustEmbedded() {
 		return
 	}
 	mode, _ := head.Header("Sec-Fetch-Mode")
-	if t.Endpoint == EndpointEmulation && t.Emulated.Kind == wse.Create && http1.IsOneOf(mode, "no-cors", "navigate") {
+	if t.Overrides.OpensSession && http1.IsOneOf(mode, "no-cors", "navigate") {
 		t.OriginParam = opaqueOrigin
 	} else {
 		t.isOriginClaimed = true

@@ -7,8 +7,6 @@ import (
 	"github.com/kzfast/kzfast/internal/session"
 )
 
-const policyPath = "/clientaccesspolicy.xml"
-
 // WaitToken returns the token of a wait probe, a request that asks whether a handshake is still pending. It returns
 // nil for other requests. Both the path and the query have to match, so that applications can still use the path.
 func (t *Target[R]) WaitToken() []byte {
@@ -72,58 +70,6 @@ func (t *Target[R]) locateHandshake() bool {
 		t.Endpoint, t.WrongPath = EndpointHandshake, !r.servesBelow(t.Path[len(r.Path):])
 	}
 	return found
-}
-
-// locateReserved routes the special paths of KAAZING's protocols, such as /;e/ and /;api/. It reports false for any
-// other path (protocol.md §0).
-func (t *Target[R]) locateReserved() bool {
-	var none R
-	i := bytes.Index(t.Path, []byte("/;"))
-	service, name := t.Path[:i+1], t.Path[min(i+2, len(t.Path)):]
-	switch {
-	case string(t.Path) == policyPath && len(t.routes.Policy(t.Authority).Body) > 0:
-		t.Endpoint = EndpointPolicy
-	case len(t.Path) == 1 && asksForBridge(t.head.RawQuery) && (t.routes.Bridge != none || t.hasConventions(t.Path)):
-		if t.routes.Bridge != none {
-			t.Endpoint, t.Route, t.criteria = EndpointHandler, t.routes.Bridge, t.routes.Bridge.MatchCriteria()
-		}
-	case i < 0:
-		return false
-	case bytes.HasPrefix(name, []byte("e/")):
-		route, r := t.servingRoute(service, KindWebSocket)
-		takesWebSockets := r.IsWebSocket || r.IsBalancer
-		if route == none || !takesWebSockets || r.NoEmulated || r.NoConventions {
-			return false
-		}
-		t.Endpoint, t.Route, t.criteria = EndpointEmulation, route, r
-	case bytes.HasPrefix(name, []byte("api/")):
-		route, r := t.servingRoute(service, KindWebSocket)
-		if route == none {
-			route, r = t.servingRoute(service, KindHTTP)
-		}
-		if route == none || r.IsWithdrawn || r.NoConventions {
-			return false
-		}
-		t.Endpoint, t.Route, t.criteria = EndpointCookies, route, r
-	default: // KAAZING reserves these paths for revalidating a login, which no service offers.
-		isReserved := bytes.HasPrefix(name, []byte("a/")) || bytes.HasPrefix(name, []byte("ae/")) || bytes.HasPrefix(name, []byte("ar/"))
-		return isReserved && t.hasConventions(t.Path)
-	}
-	return true
-}
-
-// hasConventions reports whether KAAZING's conventions apply to path. They do unless its HTTP route has turned them
-// off.
-func (t *Target[R]) hasConventions(path []byte) bool {
-	var none R
-	route, _ := t.routes.Route(t.Authority, path, KindHTTP)
-	return route == none || !route.MatchCriteria().NoConventions
-}
-
-// asksForBridge reports whether a query on "/" requests a helper page that KAAZING's JavaScript client uses for
-// cross-origin requests (protocol.md §1.9).
-func asksForBridge(query []byte) bool {
-	return bytes.HasPrefix(query, []byte(".kr=")) || bytes.Contains(query, []byte("&.kr="))
 }
 
 // servingRoute returns the route that would serve a handshake for path. It includes routes that currently take no new

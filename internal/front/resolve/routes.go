@@ -30,7 +30,6 @@ type MatchCriteria struct {
 	AllowsUnusualReads bool // AllowsUnusualReads is like AllowsUnusual, but only for GET and HEAD.
 	OnlyResumable      bool // The route takes only resumable WebSockets. Others go to the HTTP route with the same path.
 	HasWildcard        bool // The host of the accept URI has a wildcard.
-	NoEmulated         bool // WebSocket emulation is turned off.
 	NoConventions      bool // The option kz:kaazing.conventions is off.
 
 	// Subpaths reports whether a balancer passes rest, a decoded path below its own, on to the member. If it is nil, no
@@ -146,4 +145,6 @@ type Client[R Route] interface {
 	IsRelayed() bool
 	// WantsResumableSession reports whether the request is a handshake that begins or continues a resumable session.
 	WantsResumableSession() bool
+	// Decoder returns the decoder of the server's extension, or nil.
+	Decoder() Decoder[R]
 }

@@ -2,16 +2,13 @@ package resolve
 
 import (
 	"bytes"
-	"errors"
 	"net/http"
 	"net/url"
 	"strings"
 
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
-	"github.com/kzfast/kzfast/internal/httpproto/httpxe"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/wsproto/sse"
-	"github.com/kzfast/kzfast/wsproto/wse"
 )
 
 // A Target is the result of routing a request: its effective method, host and path, and the route that serves it. Only
@@ -51,11 +48,9 @@ type Target[R Route] struct {
 	// The origins named by the Origin header, the X-Origin header and the query. Each is nil if it is absent.
 	Origin, XOrigin, OriginParam []byte
 
-	// These fields are parsed from requests of KAAZING's emulation protocols.
-	Via      httpxe.Via
-	Params   wse.Params
-	Emulated wse.Path
-	Events   sse.Path
+	Overrides Overrides // Overrides is what the [Decoder] has found in the request.
+	Envelope  Envelope  // Envelope is nil until [Target.Unwrap] has found the real request in the body.
+	Events    sse.Path
 
 	head            *http1.Request
 	client          Client[R]
@@ -63,6 +58,7 @@ type Target[R Route] struct {
 	criteria        MatchCriteria // criteria caches Route.MatchCriteria().
 	kind            Kind          // kind is the protocol for which the routes in Owners were looked up.
 	isOriginClaimed bool          // No browser has vouched for the origin. See distrustEmbedded.
+	isDecoded       bool          // The route honors query tokens.
 	found           R             // found is the route that the URL matched: Route, or the balancer that has chosen Route.
 	otherHosts      hostList
 	// sessionHost is the host at which a resumed session began, if the request names another host of its route.
@@ -193,22 +189,6 @@ func (t *Target[R]) setRawPath() {
 	} else {
 		t.Below = http1.Below(raw, t.criteria.Path)
 	}
-}
-
-var errEnvelope = http1.NewStatusError(http.StatusBadRequest, errors.New("envelope without a whole request head"))
-
-// Unwrap handles a KAAZING client that sends its real HTTP request inside the body of another. It parses the inner head
-// into e, sets t.Method from it, and returns the inner body. t.Via must be Enveloped.
-func (t *Target[R]) Unwrap(e *httpxe.Envelope, body []byte) ([]byte, error) {
-	n, err := e.Parse(body, t.head.Target, t.head.Minor)
-	if err != nil {
-		return nil, err
-	}
-	if n == 0 {
-		return nil, errEnvelope
-	}
-	t.Method = e.Method
-	return body[n:], nil
 }
 
 // Subpath returns the part of the path below a balancer's own that is passed on to the member. The result is still

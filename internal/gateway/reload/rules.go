@@ -3,11 +3,10 @@ package reload
 import (
 	"slices"
 
-	"github.com/kzfast/kzfast/internal/front"
 	wire "github.com/kzfast/kzfast/internal/gateway/reload/upgrade/gateway"
 	"github.com/kzfast/kzfast/internal/httpproto/origin"
+	"github.com/kzfast/kzfast/internal/kaazing"
 	"github.com/kzfast/kzfast/internal/session"
-	"github.com/kzfast/kzfast/internal/session/websocket"
 )
 
 // A RuleChange holds the old and new access rules of a route, and decides which connected clients must be closed. A nil
@@ -65,7 +64,7 @@ func (v *RuleChange) CheckSession(k *session.Snapshot) *Cause {
 	if v.needsNewCertificate() {
 		return &CertificateNeeded
 	}
-	if f := v.checkOrigin(k.Origin); f != nil || isInInnerHandshake(k) {
+	if f := v.checkOrigin(k.Origin); f != nil || kaazing.IsInHandshake(k) {
 		return f
 	}
 	if f := v.checkUser(k.User); f != nil || v.sameType() {
@@ -89,15 +88,6 @@ func (v *RuleChange) CheckRequest(user, pageOrigin string) *Cause {
 		return &OriginDenied
 	}
 	return v.checkUser(user)
-}
-
-// isInInnerHandshake reports whether a client is still in KAAZING's extended handshake, and so has not logged in yet.
-func isInInnerHandshake(k *session.Snapshot) bool {
-	ws, ok := k.What.(*websocket.WebSocketSnapshot)
-	if ok {
-		_, ok = ws.Receiver.(*front.KeptInner)
-	}
-	return ok
 }
 
 func (v *RuleChange) checkOrigin(pageOrigin string) *Cause {

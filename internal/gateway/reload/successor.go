@@ -59,7 +59,7 @@ func (s *successor) addClosingRoute(f *Cause, r *front.Route) {
 	}
 	e := &closingRoute{Route: front.Route{
 		Route:  session.Route{Accept: r.Accept, Name: r.Name, Path: r.Path, Options: r.Options, Service: closingService{*f, from}},
-		Events: r.Events, Authenticator: r.Authenticator, Origins: r.Origins, Strict: r.Strict,
+		Events: r.Events, Authenticator: r.Authenticator, Origins: r.Origins,
 	}}
 	s.closingRoutes[f] = e
 }

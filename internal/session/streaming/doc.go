@@ -1,10 +1,8 @@
-// Package streaming implements the sessions that run over plain HTTP requests: KAAZING's emulated [WebSocket]
-// (protocol.md §6), and the [EventStream] (§7). Both outlive their connections. A session lives in the [Table] of the
-// loop that its ID selects, and writes to an [output]: the current response, or a queue until the next one.
+// Package streaming implements sessions whose messages travel in the bodies of HTTP responses, and which outlive those
+// responses. The [EventStream] (protocol.md §7) is one kind, and other packages build theirs by embedding a [Core].
 //
-// The package parses no request headers and does no admission. Package front does both, finds the session, and hands it
-// the connection of a streaming response. The connection of a [Poll] or an [Upload] stays with front, as a [Pending]
-// request.
+// A session lives in the [Table] of the loop that its ID selects. It writes to the current response, or to a queue until
+// the next one. The package does no admission: package front does that, and then hands the connection to the session.
 //
 // Everything but [Strays] belongs to one loop.
 package streaming

@@ -13,7 +13,7 @@ import (
 // An EventStream is a server-sent events session, to which a service can only write (protocol.md §7). It belongs to the
 // loop that its ID selects. For KAAZING's client library, it survives the loss of its response for a minute.
 type EventStream struct {
-	core
+	Core
 	closeCode wsproto.Code // the code passed to CloseWrite
 	cut       sse.Cut      // an incomplete UTF-8 character at the end of the last piece of a byte stream
 	source    bool         // the client is a native EventSource, which never reconnects to an existing stream
@@ -23,34 +23,33 @@ type EventStream struct {
 
 // NewEventStream creates a stream on the route r. The caller must then call [EventStream.Stream] and Open.
 func (w *Table) NewEventStream(r *session.Route, remote netip.AddrPort, isEventSource bool) *EventStream {
-	s := &EventStream{core: w.newCore(w.newID(), remote, eventsBound), source: isEventSource}
+	s := &EventStream{Core: w.NewCore(w.NewID(), remote, eventsBound), source: isEventSource}
 	w.streams[s.ID] = s
-	w.Add(s, r, session.EventStream)
-	s.counters = s.Tally
+	s.Begin(s, r, session.EventStream)
 	return s
 }
 
 // Open passes the stream to its service.
-func (s *EventStream) Open(req *session.Request) { s.recv = s.Route().Open(s, req) }
+func (s *EventStream) Open(req *session.Request) { s.Receiver = s.Route().Open(s, req) }
 
 // Reassign moves the stream to r, the route that a reload has given it.
 func (s *EventStream) Reassign(r *session.Route, _ session.ClaimHolder) {
-	s.reassign(&s.Entry)
-	s.recv = session.Transfer(r.Service, s, s.recv)
+	s.FollowRoute()
+	s.Receiver = session.Transfer(r.Service, s, s.Receiver)
 }
 
 // Kind implements [session.Channel], as the following methods do.
 func (s *EventStream) Kind() session.Kind            { return session.KindEvents }
-func (s *EventStream) Connection() session.Transport { return s.t }
+func (s *EventStream) Connection() session.Transport { return s.Conn }
 func (s *EventStream) Describe(*session.About)       {}
 func (s *EventStream) HasBacklog() bool {
-	return s.t != nil && (session.IsBehind(s.t) || s.Congested())
+	return s.Conn != nil && (session.IsBehind(s.Conn) || s.Congested())
 }
 func (s *EventStream) Confirm(string) { s.Close(wsproto.CodeNormal, "") }
 func (s *EventStream) Follows() bool  { return true }
 
 func (s *EventStream) Revoke(code wsproto.Code, reason string) {
-	session.DiscardBuffered(s.recv)
+	session.DiscardBuffered(s.Receiver)
 	s.Close(code, reason)
 }
 
@@ -65,17 +64,17 @@ const eventsBound = 64 << 10
 
 // SendFrame implements [session.Channel].
 func (s *EventStream) SendFrame(f *wsproto.Frame) {
-	payload, op, ok := s.assemble(s, f, queueBound)
+	payload, op, ok := s.Assemble(s, f, queueBound)
 	if !ok {
 		return
 	}
 	message := s.characters(payload, op)
-	out := encodingBuffer(message)
+	out := EncodingBuffer(message)
 	defer buffers.Put(out)
 	out.B = sse.AppendData(out.B, message)
-	s.out.Release()
+	s.Partial.Release()
 	if len(message) > 0 || len(payload) == 0 {
-		s.afterWrite(s.put(out.B))
+		s.afterWrite(s.Put(out.B))
 	}
 }
 
@@ -83,8 +82,8 @@ func (s *EventStream) SendFrame(f *wsproto.Frame) {
 // an incomplete character at its end is held back for the next call.
 func (s *EventStream) characters(payload []byte, op wsproto.Opcode) []byte {
 	if !s.cut.Empty() {
-		s.w.text = append(append(s.w.text[:0], s.cut.Bytes()...), payload...)
-		payload = s.w.text
+		s.w.Text = append(append(s.w.Text[:0], s.cut.Bytes()...), payload...)
+		payload = s.w.Text
 	}
 	if op == wsproto.OpText {
 		s.cut = sse.Cut{}
@@ -99,7 +98,7 @@ func (s *EventStream) SendShared(m *session.Shared) {
 	case s.State != session.StateOpen:
 	case m.Positions != nil, s.cut.Empty() && !cutsCharacter(m):
 		s.SentShared(m)
-		s.afterWrite(s.share(m, asEvents(m)))
+		s.afterWrite(s.Share(m, asEvents(m)))
 	default:
 		for i := range m.Messages {
 			p := m.Messages[i].Payload
@@ -118,9 +117,12 @@ func cutsCharacter(m *session.Shared) bool {
 	return false
 }
 
+// FramingEvents is the key under which a [session.Shared] caches its encoding as events. Higher keys are free.
+const FramingEvents = 0
+
 // asEvents returns the messages of m encoded as server-sent events.
 func asEvents(m *session.Shared) []byte {
-	return m.As(framingEvents, func(dst []byte, m *session.Shared) []byte {
+	return m.As(FramingEvents, func(dst []byte, m *session.Shared) []byte {
 		p := m.Positions
 		if p != nil && p.Gap {
 			dst = sse.AppendGap(dst, p.Away.Milliseconds())
@@ -144,15 +146,15 @@ func (s *EventStream) afterWrite(ok bool) {
 	case !ok:
 		s.Ends(session.BySlowness)
 		s.Abort()
-	case s.t == nil:
-	case s.once || s.full():
+	case s.Conn == nil:
+	case s.once || s.IsFull():
 		s.w.Out = sse.AppendReconnect(s.w.Out[:0], nil)
-		s.t.Write(s.w.Out)
-		s.detach()
-		s.await(&s.w.waiting.expected, s, detachTimeout)
+		s.Conn.Write(s.w.Out)
+		s.EndResponse()
+		s.Await(s, true, detachTimeout)
 	case s.block:
 		s.w.Out = sse.AppendBlockPadding(s.w.Out[:0])
-		s.put(s.w.Out)
+		s.Put(s.w.Out)
 	}
 }
 
@@ -165,28 +167,28 @@ func (s *EventStream) Resume() {}
 // Drained implements [session.Handler].
 func (s *EventStream) Drained() {
 	if s.State == session.StateOpen {
-		s.recv.Drained(s)
+		s.Receiver.Drained(s)
 	}
 }
 
 // Timeout implements [session.Handler].
 func (s *EventStream) Timeout() {
-	if s.t == nil {
-		s.clientLeft(len(s.queued()) > 0)
+	if s.Conn == nil {
+		s.clientLeft(len(s.Queued()) > 0)
 		return
 	}
 	if s.State == session.StateClosing {
 		s.checkClosing()
 		return
 	}
-	if s.held {
-		s.writeHeld()
+	if s.IsDelayed {
+		s.WriteDelayed()
 		s.flushed()
 		return
 	}
-	if s.since(s.lastWrite) >= eventsKeepAlive-session.Tick {
+	if s.Since(s.LastWrite) >= eventsKeepAlive-session.Tick {
 		s.w.Out = sse.AppendKeepAlive(s.w.Out[:0])
-		s.put(s.w.Out)
+		s.Put(s.w.Out)
 	}
 	s.arm()
 }
@@ -194,14 +196,14 @@ func (s *EventStream) Timeout() {
 // SendHeartbeatEarlier makes the next heartbeat due earlier by pause, the time for which the process was suspended. The
 // client's timeout kept running during that time.
 func (s *EventStream) SendHeartbeatEarlier(pause time.Duration) {
-	if s.State == session.StateOpen && !s.held && s.t != nil {
-		s.lastWrite -= session.TicksOf(pause)
+	if s.State == session.StateOpen && !s.IsDelayed && s.Conn != nil {
+		s.LastWrite -= session.TicksOf(pause)
 		s.arm()
 	}
 }
 
 func (s *EventStream) arm() {
-	s.t.SetTimeout(max(eventsKeepAlive-s.since(s.lastWrite), time.Millisecond))
+	s.Conn.SetTimeout(max(eventsKeepAlive-s.Since(s.LastWrite), time.Millisecond))
 }
 
 // detachTimeout is how long an event stream waits for its client to reconnect (protocol.md §6.8).

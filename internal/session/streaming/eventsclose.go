@@ -19,24 +19,24 @@ func (s *EventStream) CloseWrite(code wsproto.Code, _ string) bool {
 	switch {
 	case s.State != session.StateOpen:
 		return false
-	case s.t == nil || s.recv.Pair() == nil || s.Out.IsEmpty() || !s.t.Sending():
+	case s.Conn == nil || s.Receiver.Pair() == nil || s.Out.IsEmpty() || !s.Conn.Sending():
 		s.Close(code, "")
 	default:
 		s.Ends(session.ByServer)
-		s.State, s.closeCode, s.lagged = session.StateClosing, code, false
-		s.t.SetTimeout(session.Tick)
+		s.State, s.closeCode, s.Lagged = session.StateClosing, code, false
+		s.Conn.SetTimeout(session.Tick)
 	}
 	return true
 }
 
 func (s *EventStream) checkClosing() {
-	s.lagged = s.t.Sending()
-	if !s.lagged {
+	s.Lagged = s.Conn.Sending()
+	if !s.Lagged {
 		s.Close(s.closeCode, "")
 		return
 	}
-	s.t.SetTimeout(closingPoll)
-	if pair := s.recv.Pair(); pair != nil && pair.IsAwaited(s) {
+	s.Conn.SetTimeout(closingPoll)
+	if pair := s.Receiver.Pair(); pair != nil && pair.IsAwaited(s) {
 		pair.StillClosing(s)
 	}
 }
@@ -48,7 +48,7 @@ func (s *EventStream) Close(code wsproto.Code, _ string) { s.end(code, wsproto.C
 // 1001, because 1000 would suggest that they were delivered.
 func (s *EventStream) Evict() {
 	serviceCode := wsproto.CodeNormal
-	if s.t != nil && !s.Out.IsEmpty() && s.t.Sending() {
+	if s.Conn != nil && !s.Out.IsEmpty() && s.Conn.Sending() {
 		serviceCode = wsproto.CodeGoingAway
 	}
 	s.end(wsproto.CodeServiceRestart, serviceCode)
@@ -61,13 +61,13 @@ func (s *EventStream) end(code, serviceCode wsproto.Code) {
 	}
 	s.Ends(session.ByServer)
 	s.State = session.StateEnded
-	if len(s.queued()) > 0 {
+	if len(s.Queued()) > 0 {
 		s.MarkIncomplete()
 	}
-	if t := s.t; t != nil {
+	if t := s.Conn; t != nil {
 		s.w.Out = sse.AppendRetry(s.w.Out[:0], retryAfter(code))
 		t.Write(s.w.Out)
-		if s.detach(); s.Out.IsEmpty() { // no events were sent, so do not make a shutdown wait for the client
+		if s.EndResponse(); s.Out.IsEmpty() { // no events were sent, so do not make a shutdown wait for the client
 			t.CloseFast()
 		}
 	}
@@ -81,9 +81,9 @@ func (s *EventStream) Abort() {
 	}
 	s.Ends(session.ByServer)
 	s.State = session.StateEnded
-	s.disarm()
-	if t := s.t; t != nil {
-		s.t = nil
+	s.Disarm()
+	if t := s.Conn; t != nil {
+		s.Conn = nil
 		t.SetHandler(session.Ignore{})
 		t.Abort()
 	}
@@ -92,8 +92,8 @@ func (s *EventStream) Abort() {
 
 // EOF implements [session.Handler]. The client has disconnected, and may reconnect.
 func (s *EventStream) EOF() {
-	hasFailed := s.State == session.StateClosing && s.t.Sending()
-	s.detach()
+	hasFailed := s.State == session.StateClosing && s.Conn.Sending()
+	s.EndResponse()
 	s.onResponseLost(hasFailed)
 }
 
@@ -102,7 +102,7 @@ func (s *EventStream) EOF() {
 func (s *EventStream) Closed(err error) {
 	s.lose()
 	_, isSocketError := errors.AsType[syscall.Errno](err)
-	s.onResponseLost(isSocketError || s.wasOver || s.State == session.StateClosing && s.lagged)
+	s.onResponseLost(isSocketError || s.wasOver || s.State == session.StateClosing && s.Lagged)
 }
 
 // onResponseLost waits for the client to reconnect, or ends the stream if the client will not.
@@ -111,7 +111,7 @@ func (s *EventStream) onResponseLost(hasFailed bool) {
 		s.clientLeft(hasFailed)
 		return
 	}
-	s.await(&s.w.waiting.lost, s, detachTimeout)
+	s.Await(s, false, detachTimeout)
 }
 
 // clientLeft ends the stream after its client has disconnected. A client has no other way to close a stream, so the
@@ -131,8 +131,8 @@ func (s *EventStream) remove(code, serviceCode wsproto.Code) {
 		return
 	}
 	delete(s.w.streams, s.ID)
-	s.release()
+	s.Free()
 	s.w.Over(s, code)
 	s.w.Remove(s)
-	s.recv.Closed(s, serviceCode, nil)
+	s.Receiver.Closed(s, serviceCode, nil)
 }

@@ -3,19 +3,43 @@ package streaming
 import (
 	"math/rand/v2"
 
+	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/wsproto"
 	"github.com/kzfast/kzfast/wsproto/sse"
 	"github.com/kzfast/kzfast/wsproto/wse"
 )
 
+// Options are what a client has asked of an event stream's response.
+type Options struct{ params wse.Params }
+
+// NewOptions returns the options for a client with the given User-Agent. tokens are the parts of its URL that may have
+// KAAZING's query tokens, such as those for padding.
+func NewOptions(userAgent []byte, isEventSource bool, tokens ...[]byte) (o Options) {
+	for _, part := range tokens {
+		_ = o.params.Parse(part) // Only a sequence number can be invalid, and event streams have none.
+	}
+	o.params.ForBrowser(userAgent)
+	if isEventSource && o.params.CacheControl == nil {
+		o.params.CacheControl = eventsCacheControl
+	}
+	return o
+}
+
+// eventsCacheControl is the Cache-Control value of streams for an EventSource. Proxies must not cache an endless
+// response, nor compress it, which would delay events.
+var eventsCacheControl = []byte("no-store, no-transform")
+
+// Head fills in the status and headers of the response.
+func (o *Options) Head(r *http1.Reply) { sse.Head(r, &o.params) }
+
 // Stream ends the current response, and takes over t for the next one, whose header block is in the worker's Out
 // buffer. The body begins with the bytes in first. If sibling is not empty, a client behind a buffering proxy is
 // redirected to that URL. onSent is called with the size of the body sent so far.
-func (s *EventStream) Stream(t session.Transport, p *wse.Params, first []byte, sibling string, onSent func(n int)) {
-	w := s.w
-	if s.t != nil {
-		s.detach()
+func (s *EventStream) Stream(t session.Transport, o *Options, first []byte, sibling string, onSent func(n int)) {
+	w, p := s.w, &o.params
+	if s.Conn != nil {
+		s.EndResponse()
 	}
 	head := len(w.Out)
 	redirects := p.Proxy && !p.SameScheme && sibling != ""
@@ -23,14 +47,14 @@ func (s *EventStream) Stream(t session.Transport, p *wse.Params, first []byte, s
 	if p.Proxy && !redirects {
 		w.Out = sse.AppendKeepAlive(w.Out)
 	}
-	had := len(s.queued()) > 0
+	had := len(s.Queued()) > 0
 	wait := p.FirstFlush > 0 && had
 	switch {
 	case redirects:
-		w.text = sse.AppendSessionURL(append(w.text[:0], sibling...), nil, &s.ID)
-		w.Out = sse.AppendReconnect(w.Out, w.text)
+		w.Text = sse.AppendSessionURL(append(w.Text[:0], sibling...), nil, &s.ID)
+		w.Out = sse.AppendReconnect(w.Out, w.Text)
 	case !wait:
-		w.Out = append(w.Out, s.queued()...)
+		w.Out = append(w.Out, s.Queued()...)
 	}
 	w.Out = sse.AppendPadding(w.Out, len(w.Out)-head, p.Padding)
 	t.Send(w.Out)
@@ -38,22 +62,22 @@ func (s *EventStream) Stream(t session.Transport, p *wse.Params, first []byte, s
 	t.SetTimeout(0)
 	t.SetHandler(s)
 	s.Route().Tune(t)
-	s.disarm()
-	s.attach(t, len(w.Out)-head, p.Buffer)
+	s.Disarm()
+	s.BeginResponse(t, len(w.Out)-head, p.Buffer)
 	s.once, s.block = p.Proxy, p.BlockPadding > 0
 	onSent(len(w.Out) - head)
 	switch {
 	case redirects:
-		s.detach()
-		s.await(&w.waiting.expected, s, w.DetachTimeout)
+		s.EndResponse()
+		s.Await(s, true, w.DetachTimeout)
 	case wait:
-		s.held = true
+		s.IsDelayed = true
 		t.SetTimeout(p.FirstFlush)
 	case had:
 		s.flushed()
 	default:
 		s.arm()
-		if s.emptied() {
+		if s.ClearQueue() {
 			s.Drained()
 		}
 	}
@@ -62,9 +86,9 @@ func (s *EventStream) Stream(t session.Transport, p *wse.Params, first []byte, s
 // flushed is called after the whole queue has been written to the response. It ends the response if that is due, and
 // lets a paused service write again.
 func (s *EventStream) flushed() {
-	drained := s.emptied()
+	drained := s.ClearQueue()
 	s.afterWrite(true)
-	if s.t != nil {
+	if s.Conn != nil {
 		s.arm()
 	}
 	if drained {

@@ -26,12 +26,12 @@ type EventsSnapshot struct {
 
 // Snapshot implements [session.Session].
 func (s *EventStream) Snapshot(p session.Passage) (any, bool) {
-	k := &EventsSnapshot{ID: s.ID, Remote: s.remote, Source: s.source, Once: s.once, Block: s.block, Partial: s.out.Keep(), Cut: bytes.Clone(s.cut.Bytes())}
+	k := &EventsSnapshot{ID: s.ID, Remote: s.remote, Source: s.source, Once: s.once, Block: s.block, Partial: s.Partial.Keep(), Cut: bytes.Clone(s.cut.Bytes())}
 	var ok bool
-	if k.Receiver, ok = s.recv.Snapshot(p); !ok {
+	if k.Receiver, ok = s.Receiver.Snapshot(p); !ok {
 		return nil, false
 	}
-	k.Outlet, ok = s.output.keep(&s.Out, p)
+	k.Outlet, ok = s.SnapshotOutput(s.Conn, p)
 	return k, ok
 }
 
@@ -40,13 +40,10 @@ func (k *EventsSnapshot) Busy() bool { return k.Partial != nil }
 
 // Restore recreates the stream on the route r.
 func (k *EventsSnapshot) Restore(w *Table, about *session.Snapshot, r *session.Route, p session.Passage) {
-	s := &EventStream{core: w.newCore(k.ID, k.Remote, eventsBound), source: k.Source, once: k.Once, block: k.Block}
-	s.out.Continue(k.Partial)
+	s := &EventStream{Core: w.NewCore(k.ID, k.Remote, eventsBound), source: k.Source, once: k.Once, block: k.Block}
+	s.Partial.Continue(k.Partial)
 	s.cut.Keep(k.Cut)
 	w.streams[s.ID] = s
-	w.stray(&s.ID)
-	w.Continue(s, about, r)
-	s.counters = s.Tally
-	k.Outlet.goOn(&s.output, s, s, r, p)
-	s.recv = r.Resume(s, k.Receiver, p)
+	s.Restore(s, &k.Outlet, about, r, p, nil)
+	s.Receiver = r.Resume(s, k.Receiver, p)
 }

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/internal/session"
-	"github.com/kzfast/kzfast/internal/transport"
 	"github.com/kzfast/kzfast/internal/util/buffers"
 )
 
@@ -26,33 +25,35 @@ type KeptOutlet struct {
 	Receiving   time.Duration // for how long the client may still be receiving a response that has ended
 }
 
-func (o *output) keep(out *session.Output, p session.Passage) (k KeptOutlet, ok bool) {
+// SnapshotOutput returns the snapshot of the output. t is Conn without any wrapper that the session has added.
+func (s *Core) SnapshotOutput(t session.Transport, p session.Passage) (k KeptOutlet, ok bool) {
+	o := &s.output
 	k = KeptOutlet{
-		Stream: -1, Sent: o.sent, Limit: int64(o.limit), Queue: slices.Clone(o.queued()), High: int(o.high),
-		Quiet: o.since(o.lastWrite), Held: o.held, WasOver: o.wasOver, Expected: o.expected,
+		Stream: -1, Sent: o.sent, Limit: int64(o.limit), Queue: slices.Clone(o.Queued()), High: int(o.high),
+		Quiet: o.Since(o.LastWrite), Held: o.IsDelayed, WasOver: o.wasOver, Expected: o.expected,
 	}
 	if o.listed != nil {
 		k.Waits = timeLeft(o.due - o.w.Ticks())
 	}
-	if o.isReceiving() {
-		k.Receiving = out.Workload(o.w.Worker, session.ClientSide).Reading
+	if o.IsReceiving() {
+		k.Receiving = s.Out.Workload(o.w.Worker, session.ClientSide).Reading
 	}
-	t := o.t
 	if t == nil {
 		return k, true
-	}
-	if z, is := t.(*padded); is {
-		t, k.Padding = z.Transport, z.block
-		k.Sum, k.Size = z.gzip.Keep()
 	}
 	k.Stream, ok = p.Save(t)
 	return k, ok
 }
 
-// goOn makes o, which writes to the client of ch, what k was. Without a response ch waits.
-func (k *KeptOutlet) goOn(o *output, ch awaiting, h session.Handler, r *session.Route, p session.Passage) {
+// Restore is like [Core.Begin] for a session from a snapshot, whose output is k. wrap, if not nil, wraps the connection
+// of its response. Without a response, the session waits for one.
+func (s *Core) Restore(ch Owner, k *KeptOutlet, about *session.Snapshot, r *session.Route, p session.Passage, wrap func(session.Transport) session.Transport) {
+	o := &s.output
+	o.w.stray(&s.ID)
+	o.w.Continue(ch, about, r)
+	o.counters = s.Tally
 	o.limit, o.sent, o.high, o.wasOver = bodyLimit(k.Limit), k.Sent, int32(k.High), k.WasOver
-	o.lastWrite = o.w.Ticks() - session.TicksOf(k.Quiet)
+	o.LastWrite = o.w.Ticks() - session.TicksOf(k.Quiet)
 	if k.Receiving > 0 {
 		o.receiving = o.w.Ticks() + session.TicksOf(k.Receiving)
 	}
@@ -64,25 +65,20 @@ func (k *KeptOutlet) goOn(o *output, ch awaiting, h session.Handler, r *session.
 	if k.Stream >= 0 {
 		p.Continue(k.Stream, func(t session.Transport) session.Handler {
 			r.Tune(t)
-			if o.t, o.held = t, k.Held; k.Padding > 0 {
-				z := &padded{Filter: transport.Filter{Transport: t}, output: o, block: k.Padding}
-				z.gzip.Continue(k.Sum, k.Size)
-				o.t = z
+			o.Conn, o.IsDelayed = t, k.Held
+			if wrap != nil {
+				o.Conn = wrap(t)
 			}
-			return h
+			return ch
 		})
 	}
-	if o.t == nil {
-		l := &o.w.waiting.lost
-		if k.Expected {
-			l = &o.w.waiting.expected
-		}
+	if o.Conn == nil {
 		wait := o.w.DetachTimeout
 		if k.Waits != 0 {
 			wait = k.Waits
 		}
-		o.await(l, ch, wait)
-		l.MoveToFront(o.listed) // the latest conversation was kept first
+		o.Await(ch, k.Expected, wait)
+		o.w.waiting.of(k.Expected).MoveToFront(o.listed) // the latest conversation was kept first
 	}
 }
 

@@ -12,8 +12,8 @@ import (
 // IDs are drawn at random until one hashes to the loop that creates the session, which reveals nothing about other IDs.
 // A request that arrives on another loop is moved to the session's loop with its connection.
 
-// newID returns a random ID that hashes to this loop.
-func (w *Table) newID() wse.ID {
+// NewID returns a random ID that hashes to this loop.
+func (w *Table) NewID() wse.ID {
 	var random [wse.RandomLen]byte
 	for {
 		rand.Read(random[:])

@@ -39,6 +39,13 @@ func clientOf(a netip.AddrPort) netip.Addr { return clientlimit.Subscriber(a.Add
 
 func (l *waitingList) len() int { return l.lost.Len() + l.expected.Len() }
 
+func (l *waitingList) of(isExpected bool) *list.List {
+	if isExpected {
+		return &l.expected
+	}
+	return &l.lost
+}
+
 // add makes ch the newest of in, which is one of l's lists.
 func (l *waitingList) add(in *list.List, ch session.Channel) *list.Element {
 	l.byClient[clientOf(ch.RemoteAddr())]++

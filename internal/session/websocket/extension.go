@@ -3,6 +3,7 @@ package websocket
 import (
 	"time"
 
+	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/wsproto"
 	"github.com/kzfast/kzfast/wsproto/wsx"
@@ -18,6 +19,28 @@ type extension struct {
 	lastWrite uint32 // ticks
 	owedPing  bool   // to be sent when the message under way has ended
 	owedPong  bool
+}
+
+// SupportedExtensions returns those of KAAZING's extensions that the WebSockets of r can use.
+func SupportedExtensions(r *session.Route) wsx.Extensions {
+	return wsx.Extensions{PingPong: true, Idle: r.Options.Inactivity}
+}
+
+// Negotiate returns the [SupportedExtensions] of r that the handshake in head offers.
+func Negotiate(head *http1.Request, r *session.Route) wsx.Extensions {
+	return wsx.Negotiate(head, SupportedExtensions(r))
+}
+
+// NestedProtocol is the subprotocol of a WebSocket in which a second handshake follows.
+const NestedProtocol = wsx.Subprotocol
+
+// AppendGreeting appends the message that tells a client with the query .kl=Y that it is not being redirected.
+func AppendGreeting(dst []byte) []byte { return wsx.AppendContinue(dst) }
+
+// AppendRedirect appends the message that redirects such a client to uri, and a Close frame. An empty uri says that no
+// member is available.
+func AppendRedirect(dst, uri []byte) []byte {
+	return wsproto.AppendClose(wsx.AppendRedirect(dst, uri), wsproto.CodeNormal, nil)
 }
 
 // textPings reports whether ping and pong travel as text messages.

@@ -19,6 +19,7 @@ import (
 	"github.com/kzfast/kzfast/internal/gateway/operators/report"
 	"github.com/kzfast/kzfast/internal/httpproto/headers"
 	"github.com/kzfast/kzfast/internal/httpproto/origin"
+	"github.com/kzfast/kzfast/internal/kaazing"
 	"github.com/kzfast/kzfast/internal/logs"
 	"github.com/kzfast/kzfast/internal/service/directory"
 	"github.com/kzfast/kzfast/internal/service/echo"
@@ -66,6 +67,7 @@ func newEmptyRig(t testing.TB) *rig {
 	r.Time, r.Posted = time.Now(), make(chan func(), 1024)
 	log := report.AccessLog{Log: logs.NewAccessLog(io.Discard, true)}
 	r.worker = front.NewWorker(r, 0, &front.Options{
+		Extension: kaazing.New,
 		Resumable: &resume.Registry{Budget: plenty{}},
 		Current:   r.routeOf,
 		Refused:   func(f *front.Refusal) { r.refusal = *f },

@@ -1,9 +1,10 @@
-package streaming
+package emulation
 
 import (
 	"net/netip"
 
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/session/streaming"
 	"github.com/kzfast/kzfast/internal/util/buffers"
 	"github.com/kzfast/kzfast/wsproto"
 	"github.com/kzfast/kzfast/wsproto/wse"
@@ -20,7 +21,8 @@ import (
 // It handles the connection of a streaming downstream itself, while a long-poll stays with the HTTP server. It uses the
 // downstream connection's timer, or its own when there is no downstream.
 type WebSocket struct {
-	core
+	streaming.Core
+	w    *Table
 	poll *Poll   // the long-poll that is waiting for data, or nil
 	up   *Upload // the upstream request in progress, or nil
 
@@ -31,19 +33,19 @@ type WebSocket struct {
 	mode
 	enc      wse.Encoding
 	commands commandRate
+	reading  session.ReadProgress // detects the progress of a slow client
 }
 
 // NewWebSocket creates the session that a create request asks for (protocol.md §6.3). The caller must then call
 // [WebSocket.Open].
 func (w *Table) NewWebSocket(r *session.Route, remote netip.AddrPort, enc wse.Encoding, create *wse.CreateResult) *WebSocket {
 	s := &WebSocket{
-		core: w.newCore(w.newID(), remote, boundOf(r)), upSeq: create.Sequence, downSeq: create.Sequence, enc: enc, pingTick: w.Ticks(),
+		Core: w.NewCore(w.NewID(), remote, boundOf(r)), w: w, upSeq: create.Sequence, downSeq: create.Sequence, enc: enc, pingTick: w.Ticks(),
 	}
 	s.set(modeSequenced, create.Sequenced)
 	s.set(modePing, create.Ping)
 	w.sockets[s.ID] = s
-	w.Add(s, r, session.Emulations)
-	s.counters = s.Tally
+	s.Begin(s, r, session.Emulations)
 	return s
 }
 
@@ -60,14 +62,14 @@ func boundOf(r *session.Route) int32 {
 func (s *WebSocket) Open(req *session.Request, hasIdleTimeout bool) {
 	s.set(modeIdleTimeout, hasIdleTimeout)
 	s.arm()
-	s.recv = s.Route().Open(s, req)
+	s.Receiver = s.Route().Open(s, req)
 }
 
 // Reassign moves the session to r, the route that a reload has given it.
 func (s *WebSocket) Reassign(r *session.Route, _ session.ClaimHolder) {
-	s.bound = boundOf(r)
-	s.reassign(&s.Entry)
-	s.recv = session.Transfer(r.Service, s, s.recv)
+	s.Bound = boundOf(r)
+	s.FollowRoute()
+	s.Receiver = session.Transfer(r.Service, s, s.Receiver)
 	if s.Connection() != nil {
 		s.arm()
 	}
@@ -78,13 +80,7 @@ func (s *WebSocket) Connection() session.Transport {
 	if s.poll != nil {
 		return s.poll.req.Conn()
 	}
-	return s.t
-}
-
-// AwaitsRequest reports whether the client has been sent a PING, CLOSE or RECONNECT to which it has not responded yet.
-func (s *WebSocket) AwaitsRequest() bool {
-	hasDownstreamEnded := s.is(modeServed) && s.Connection() == nil
-	return s.State != session.StateEnded && (s.is(modePinged) || hasDownstreamEnded)
+	return s.Conn
 }
 
 // Kind implements [session.Channel], as the following methods do.
@@ -97,7 +93,7 @@ func (s *WebSocket) Confirm(string)               { s.Close(wsproto.CodeNormal, 
 func (s *WebSocket) Follows() bool                { return false }
 
 func (s *WebSocket) Revoke(code wsproto.Code, reason string) {
-	session.DiscardBuffered(s.recv)
+	session.DiscardBuffered(s.Receiver)
 	s.Close(code, reason)
 }
 
@@ -128,30 +124,27 @@ func (m *mode) set(bit mode, on bool) {
 
 // SendFrame implements [session.Channel].
 func (s *WebSocket) SendFrame(f *wsproto.Frame) {
-	payload, op, ok := s.assemble(s, f, int(s.bound))
+	payload, op, ok := s.Assemble(s, f, int(s.Bound))
 	if !ok {
 		return
 	}
-	out := encodingBuffer(payload)
+	out := streaming.EncodingBuffer(payload)
 	defer buffers.Put(out)
 	out.B = wse.AppendMessage(out.B, s.enc, op == wsproto.OpText, payload)
-	s.out.Release()
-	s.afterWrite(s.put(out.B))
+	s.Partial.Release()
+	s.afterWrite(s.Put(out.B))
 }
 
 // SendShared implements [session.Channel].
 func (s *WebSocket) SendShared(m *session.Shared) {
 	if s.State == session.StateOpen {
 		s.SentShared(m)
-		s.afterWrite(s.share(m, asFrames(m, s.enc)))
+		s.afterWrite(s.Share(m, asFrames(m, s.enc)))
 	}
 }
 
-// The keys under which a [session.Shared] caches its encodings.
-const (
-	framingEvents = iota
-	framingWSE    // the first of a range of keys, one for each wse.Encoding
-)
+// framingWSE is the first of the keys under which a [session.Shared] caches its encodings, one for each wse.Encoding.
+const framingWSE = streaming.FramingEvents + 1
 
 // asFrames returns the messages of m encoded as the frames of an emulated WebSocket.
 func asFrames(m *session.Shared, e wse.Encoding) []byte {
@@ -163,14 +156,14 @@ func asFrames(m *session.Shared, e wse.Encoding) []byte {
 	})
 }
 
-// afterWrite handles the result of put or share. It aborts the session if the queue has overflowed, ends a response
+// afterWrite handles the result of Put or Share. It aborts the session if the queue has overflowed, ends a response
 // that has reached its size limit, or schedules the response to a waiting poll.
 func (s *WebSocket) afterWrite(ok bool) {
 	switch {
 	case !ok:
 		s.Ends(session.BySlowness)
 		s.Abort()
-	case s.full():
+	case s.IsFull():
 		s.reconnect()
 	case s.poll != nil && !s.is(modePolling):
 		s.set(modePolling, true)
@@ -181,8 +174,8 @@ func (s *WebSocket) afterWrite(ok bool) {
 // Pause implements [session.Channel].
 func (s *WebSocket) Pause() {
 	s.Pauses()
-	if s.set(modePaused, true); s.clock != nil {
-		s.clock.Paused()
+	if s.set(modePaused, true); s.Clock != nil {
+		s.Clock.Paused()
 	}
 	if s.up != nil {
 		s.up.req.Conn().Pause()
@@ -211,12 +204,12 @@ func (s *WebSocket) Drained() {
 		s.pong()
 	}
 	if !s.IsReported() {
-		s.recv.Drained(s)
+		s.Receiver.Drained(s)
 	}
 }
 
 // Closed implements [session.Handler].
 func (s *WebSocket) Closed(error) {
-	s.t = nil
+	s.Conn = nil
 	s.reset()
 }

@@ -1,11 +1,11 @@
-package front
+package kaazing
 
 import (
 	"bytes"
 	"errors"
-	"slices"
 	"time"
 
+	"github.com/kzfast/kzfast/internal/front"
 	"github.com/kzfast/kzfast/internal/httpproto/headers"
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/session"
@@ -21,10 +21,7 @@ import (
 // the conversation of its route or, at a balancer, with a redirect.
 type inner struct {
 	session.Terminal
-	ws         *websocket.Conn
-	t          session.Transport
-	w          *Worker
-	route      *Route
+	front.Nested
 	outer      outerRequest
 	held       *buffers.Buffer // an unfinished request
 	capitals   int             // bytes at the front of held that are known to be capitals
@@ -32,7 +29,6 @@ type inner struct {
 	target     []byte          // where a balancer sends the client; nil without a member
 	challenges int             // 401s that are out
 	frames     int             // so far
-	admission  admission       // of the request at the front of held
 	asks       bool            // its guard is about to answer
 	done       bool            // nothing further is expected
 }
@@ -58,102 +54,83 @@ var (
 	innerEnd = &wsproto.CloseError{Code: wsproto.CodeNormal}
 )
 
-// An extendedHandler starts KAAZING's extended handshakes on one event loop.
-type extendedHandler struct {
-	w      *Worker
-	phases map[*Route]*phase // These placeholder routes hold the WebSockets until their inner handshake is complete.
-}
-
-func newExtendedHandler(w *Worker) extendedHandler {
-	return extendedHandler{w: w, phases: make(map[*Route]*phase)}
-}
-
-// accept answers an admitted outer handshake, and hands the connection over to an [inner], which awaits the second
-// request. a is the balancer's decision, or nil if the client has connected to the service itself.
-func (h *extendedHandler) accept(c upgrader, req *request, a *Decision) outcome {
-	w, route, r, cors, early := h.w, req.route, req.Head, req.cors, req.early()
-	t, claim := req.Client, &req.admission.claim
+// Upgrade implements [front.Extension]. It hands the connection over to an [inner], which awaits the second request.
+func (h *extension) Upgrade(r *front.Request, a *front.Decision) front.Outcome {
+	w := h.w
 	var params wse.Params
-	params.Parse(r.RawQuery)
-	balancer := a != nil && a.Action != ActionServe
-	member := balancer && a.Action == ActionRedirect
+	_ = params.Parse(r.Head.RawQuery) // Only a sequence number can be invalid, and a handshake has none.
+	balancer := a != nil && a.Action != front.ActionServe
+	member := balancer && a.Action == front.ActionRedirect
 	directive := wsx.AfterOuter(true, params.Directives, balancer, member)
 
-	granted := wsx.Negotiate(r, route.extensions())
-	answer := wsproto.Answer{Protocol: wsx.Subprotocol, Extensions: granted.Lines(), Headers: req.withRenewed(route.handshakeFields(nil, cors)), Server: w.server(route), Date: w.Date(), IsKaazing: true}
+	granted, answer := websocket.Negotiate(r.Head, &r.Route().Route), r.Answer()
+	answer.Protocol, answer.Extensions, answer.IsKaazing = wsx.Subprotocol, granted.Lines(), true
 	if a != nil {
 		answer.SetCookie = a.SetCookie
 	}
-	w.Out = answer.Append(w.Out[:0], r)
+	w.Out = answer.Append(w.Out[:0], r.Head)
 	switch directive {
 	case wsx.Continue:
 		w.Out = wsx.AppendContinue(w.Out)
 	case wsx.NoMember:
-		w.Out = wsx.AppendRedirect(w.Out, nil)
-		w.Out = wsproto.AppendClose(w.Out, wsproto.CodeNormal, nil)
+		w.Out = websocket.AppendRedirect(w.Out, nil)
 	}
-	t.Send(w.Out)
-	c.served(&w.res.delivery, 101, 0, !balancer)
+	r.Client.Send(w.Out)
 	if directive == wsx.NoMember {
-		c.end()
-		return ended
+		r.Close(101)
+		return front.Ended
 	}
-	i := &inner{t: t, w: w, route: route, outer: outerOf(req, &params)}
-	i.outer.authority, i.outer.secure = bytes.Clone(req.target.Authority), req.port.Secure
-	i.outer.isOwnPage = i.outer.page != nil && req.isOwnPage(false)
-	i.outer.authorization = bytes.Clone(route.credentials(r))
-	if route.ForwardAuth != nil {
-		i.outer.authID, i.outer.user = route.ForwardAuth.ID, req.Principal
-	}
-	if route.Forwards || route.Sticky.ReadsRequest || req.ID != "" {
-		target := req.CloneTarget()
-		i.outer.request = &target
-	}
-	if member {
-		i.target = bytes.Clone(a.Location)
-	}
-	i.ws = websocket.Accept(w.Worker, t, h.phase(i), &session.Upgrade{Request: session.Request{Origin: i.outer.page, Target: req.Target, Owners: req.Owners, Fields: req.Fields, ID: req.ID}, Extensions: granted})
-	i.ws.Hold(claim)
-	i.ws.Connection().SetHandler(innerConn{i})
-	i.arm()
-	if len(early) > 0 {
-		i.ws.HandlerFor(innerConn{i}).Data(early)
-	}
-	c.recycle() // This comes last, because early may point into the connection's buffer.
-	return ended
+	r.Hijack(101, 0, !balancer, func(early []byte) {
+		i := &inner{outer: outerOf(r.Head, &params)}
+		i.Nested, i.outer.cors = r.Nest()
+		if member {
+			i.target = bytes.Clone(a.Location)
+		}
+		i.Socket = websocket.Accept(w.Worker, i.Conn, h.phase(i), &session.Upgrade{Request: session.Request{Origin: i.Origin, Target: r.Target, Owners: r.Owners, Fields: r.Fields, ID: r.ID}, Extensions: granted})
+		i.Socket.Hold(r.Claim())
+		i.Socket.Connection().SetHandler(innerConn{i})
+		i.arm()
+		if len(early) > 0 {
+			i.Socket.HandlerFor(innerConn{i}).Data(early)
+		}
+	})
+	return front.Ended
 }
 
 // A phase is what the WebSockets to one route belong to until the inner 101. It is no
 // session that anybody is shown.
 type phase struct {
 	session.Route
-	route *Route
+	route *front.Route
 	next  *inner // whose WebSocket begins
 }
 
 // phase returns the placeholder route on which the WebSocket of i has to be opened next.
-func (h *extendedHandler) phase(i *inner) *session.Route {
-	p := h.phases[i.route]
+func (h *extension) phase(i *inner) *session.Route {
+	p := h.phases[i.Route]
 	if p == nil {
-		p = &phase{route: i.route}
+		p = &phase{route: i.Route}
 		p.Service = p
-		p.Options = session.Options{Limits: wsproto.Limits{MaxMessage: wsx.MaxRequest}, Inactivity: i.route.Options.Inactivity}
-		if h.w.dry == nil {
-			p.Options.Clients, p.Options.Limited = i.route.Options.Clients, i.route.Options.Limited
+		p.Options = session.Options{Limits: wsproto.Limits{MaxMessage: wsx.MaxRequest}, Inactivity: i.Route.Options.Inactivity}
+		if !h.w.IsDry() {
+			p.Options.Clients, p.Options.Limited = i.Route.Options.Clients, i.Route.Options.Limited
 		}
-		h.phases[i.route] = p
+		h.phases[i.Route] = p
 	}
 	p.next = i
 	return &p.Route
 }
 
-// dropPhases forgets the placeholder routes, which belong to the configuration before a reload.
-func (h *extendedHandler) dropPhases() {
+// Reconfigure implements [front.Extension]. It forgets the placeholder routes, which belong to the old configuration.
+func (h *extension) Reconfigure() {
 	for _, p := range h.phases {
 		session.DropCounters(h.w.Worker, &p.Route, session.WebSockets)
 	}
 	clear(h.phases)
 }
+
+// StandsFor implements [front.Placeholder].
+func (p *phase) StandsFor() *session.Route { return &p.route.Route }
 
 // Open implements [session.Service].
 func (p *phase) Open(session.Channel, *session.Request) session.Receiver {
@@ -202,15 +179,15 @@ func (i *inner) requests() {
 			err = r.CheckPath(i.outer.path, true)
 		}
 		if err != nil {
-			i.w.tell(Refusal{Reason: BadRequest, Route: i.route, Client: i.t, Err: err}, nil)
+			i.Report(front.BadRequest, err)
 			i.refuse(err)
 			return
 		}
-		switch req, v := i.admit(&r); {
-		case i.done, v == pending:
+		switch req := i.admit(&r); {
+		case i.done, i.asks:
 			return
-		case v != admitted: // the client has been challenged, and may try again
-		case i.route.Balancer != nil:
+		case req == nil: // the client has been challenged, and may try again
+		case i.Route.Balancer != nil:
 			i.redirect(&r)
 			return
 		case n < len(i.held.B):
@@ -226,6 +203,43 @@ func (i *inner) requests() {
 	i.release()
 }
 
+// admit applies the admission rules to an inner request, and returns nil unless it is admitted. After a 401 the client
+// may try again, up to maxChallenges times. Any other refusal closes the WebSocket.
+func (i *inner) admit(r *wsx.Request) *session.Request {
+	req, refusal := i.Admit(r.Authorization, i.again)
+	i.asks = req == nil && refusal == nil
+	if refusal == nil {
+		return req
+	}
+	if text, ok := refusal.Challenge(); ok {
+		i.challenge(text)
+	} else {
+		i.refuse(&http1.StatusError{Status: refusal.Answer()})
+	}
+	return nil
+}
+
+// again serves the request that has waited for a login server, unless the WebSocket is closing or closed.
+func (i *inner) again() {
+	if !i.done && i.held != nil && i.Socket.State == session.StateOpen {
+		i.asks = false
+		i.requests()
+	}
+}
+
+func (i *inner) challenge(text string) {
+	var resp http1.Reply
+	wsx.Challenge(&resp, []byte(text))
+	resp.Fields = append(resp.Fields, i.outer.cors...)
+	i.respond(&resp)
+	i.challenges++
+	if i.challenges == maxChallenges {
+		i.fail(errChallenges)
+		return
+	}
+	i.arm()
+}
+
 // likeRequest reports whether what is held may be the beginning of an HTTP request: a
 // method in capitals and a blank.
 func (i *inner) likeRequest() bool {
@@ -239,18 +253,18 @@ func (i *inner) likeRequest() bool {
 
 // redirect sends the client to another member, in the way it understands.
 func (i *inner) redirect(r *wsx.Request) {
-	granted := r.Extensions(i.route.extensions())
+	granted := r.Extensions(websocket.SupportedExtensions(&i.Route.Route))
 	var resp http1.Reply
 	if !i.outer.directives {
 		wsx.Found(&resp, i.target, granted)
-		i.stamp(&resp)
+		i.Stamp(&resp)
 		i.respond(&resp)
 	} else {
 		wsx.Upgrade(&resp, i.outer.accept, nil, i.outer.upgrade, granted)
-		i.stamp(&resp)
+		i.Stamp(&resp)
 		i.respond(&resp)
-		i.w.Out = wsx.AppendRedirect(i.w.Out[:0], i.target)
-		i.ws.SendFrames(i.w.Out)
+		i.Worker.Out = wsx.AppendRedirect(i.Worker.Out[:0], i.target)
+		i.Socket.SendFrames(i.Worker.Out)
 	}
 	i.fail(innerEnd)
 }
@@ -258,33 +272,34 @@ func (i *inner) redirect(r *wsx.Request) {
 // serve sends the inner 101, behind which the WebSocket is a conversation of the route.
 func (i *inner) serve(r *wsx.Request, req *session.Request) {
 	offered := i.offered(r)
-	protocol, ok := i.route.Subprotocols.choose(offered)
+	protocol, ok := i.Route.Subprotocols.Choose(offered)
 	if !ok {
-		i.w.tell(Refusal{Reason: NoSubprotocol, Route: i.route, Client: i.t}, nil)
-		i.refuse(errSubprotocol)
+		i.Report(front.NoSubprotocol, nil)
+		i.refuse(front.ErrSubprotocol)
 		return
 	}
-	if req.Protocol = protocol; i.w.endsDryRun(i.route, req) {
+	req.Protocol, req.Kaazing = protocol, true
+	claim, ok := i.Open(req)
+	if !ok {
 		return
 	}
-	claim := i.admission.claim.Take()
-	granted := r.Extensions(i.route.extensions())
+	granted := r.Extensions(websocket.SupportedExtensions(&i.Route.Route))
 	var resp http1.Reply
-	wsx.Upgrade(&resp, i.outer.accept, []byte(i.route.Subprotocols.selected(protocol, offered)), i.outer.upgrade, granted)
+	wsx.Upgrade(&resp, i.outer.accept, []byte(i.Route.Subprotocols.Selected(protocol, offered)), i.outer.upgrade, granted)
 	resp.Fields = append(resp.Fields, i.outer.cors...)
-	i.stamp(&resp)
+	i.Stamp(&resp)
 	i.respond(&resp)
 	if wsx.AfterInner(i.outer.directives, false, true) == wsx.Continue {
-		i.ws.SendFrames(wsx.AppendContinue(nil))
+		i.Socket.SendFrames(wsx.AppendContinue(nil))
 	}
 	i.done = true
 	i.release()
-	i.t.Resume()
-	i.t.SetTimeout(0)
-	i.ws.Connection().SetHandler(i.ws)
-	req.Target, req.Owners = session.TargetOf(i.ws), session.OwnersOf(i.ws)
-	i.ws.Continue(&i.route.Route, &session.Upgrade{Request: *req, Extensions: granted})
-	i.ws.Hold(&claim)
+	i.Conn.Resume()
+	i.Conn.SetTimeout(0)
+	i.Socket.Connection().SetHandler(i.Socket)
+	req.Target, req.Owners = session.TargetOf(i.Socket), session.OwnersOf(i.Socket)
+	i.Socket.Continue(&i.Route.Route, &session.Upgrade{Request: *req, Extensions: granted})
+	i.Socket.Hold(&claim)
 }
 
 // offered returns the list of the application's subprotocols.
@@ -299,20 +314,14 @@ func (i *inner) offered(r *wsx.Request) (offered []byte) {
 	return offered
 }
 
-// stamp adds what answers of a bound service carry.
-func (i *inner) stamp(r *http1.Reply) {
-	r.Date = bytes.Clone(i.w.Date())
-	r.Server = i.w.server(i.route)
-}
-
 // respond sends an inner answer, with the end marker for clients that wait
 // for it.
 func (i *inner) respond(r *http1.Reply) {
-	i.w.Out = wsx.AppendResponse(i.w.Out[:0], r)
+	i.Worker.Out = wsx.AppendResponse(i.Worker.Out[:0], r)
 	if i.outer.marker {
-		i.w.Out = wsx.AppendMarker(i.w.Out)
+		i.Worker.Out = wsx.AppendMarker(i.Worker.Out)
 	}
-	i.ws.SendFrames(i.w.Out)
+	i.Socket.SendFrames(i.Worker.Out)
 }
 
 // refuse answers an inner request that cannot be served, and ends the WebSocket.
@@ -327,7 +336,7 @@ func (i *inner) refuse(err error) {
 
 func (i *inner) fail(err error) {
 	i.done = true
-	i.ws.Fail(err)
+	i.Socket.Fail(err)
 }
 
 // Drained implements [session.Receiver].
@@ -337,9 +346,9 @@ func (i *inner) Drained(session.Channel) {}
 func (i *inner) Closed(session.Channel, wsproto.Code, []byte) { i.release() }
 
 func (i *inner) release() {
-	i.admission.end()
+	i.Reset()
 	i.capitals, i.searched = 0, 0
-	i.w.Reuse.Release(i.held)
+	i.Worker.Reuse.Release(i.held)
 	i.held = nil
 }
 
@@ -347,11 +356,11 @@ func (i *inner) release() {
 // timeout.
 func (i *inner) arm() {
 	switch {
-	case i.route.Options.Inactivity > 0:
+	case i.Route.Options.Inactivity > 0:
 	case i.challenges > 0:
-		i.t.SetTimeout(challengeTimeout)
+		i.Conn.SetTimeout(challengeTimeout)
 	default:
-		i.t.SetTimeout(innerTimeout)
+		i.Conn.SetTimeout(innerTimeout)
 	}
 }
 
@@ -362,63 +371,50 @@ type innerConn struct{ *inner }
 
 // Data implements [session.Handler].
 func (c innerConn) Data(p []byte) {
-	c.ws.Data(p)
-	if !c.done && c.t.Congested() {
-		c.t.Pause()
+	c.Socket.Data(p)
+	if !c.done && c.Conn.Congested() {
+		c.Conn.Pause()
 	}
 }
 
 // EOF implements [session.Handler].
-func (c innerConn) EOF() { c.ws.EOF() }
+func (c innerConn) EOF() { c.Socket.EOF() }
 
 // Drained implements [session.Handler].
 func (c innerConn) Drained() {
-	c.t.Resume()
-	c.ws.Drained()
+	c.Conn.Resume()
+	c.Socket.Drained()
 }
 
 // Closed implements [session.Handler].
-func (c innerConn) Closed(err error) { c.ws.Closed(err) }
+func (c innerConn) Closed(err error) { c.Socket.Closed(err) }
 
 // Timeout implements [session.Handler].
 func (c innerConn) Timeout() {
-	if c.route.Options.Inactivity > 0 {
-		c.ws.Timeout()
+	if c.Route.Options.Inactivity > 0 {
+		c.Socket.Timeout()
 	} else {
-		c.t.Abort()
+		c.Conn.Abort()
 	}
 }
 
-// An outerRequest is what of the outer request the inner one inherits.
+// An outerRequest has the parts of the outer request that the inner responses depend on.
 type outerRequest struct {
-	path          []byte
-	authority     []byte // nil after an upgrade, which has reviewed the origin
-	secure        bool
-	protocols     []byte
-	authorization []byte
-	authID, user  string // the [ForwardAuth] that has admitted it, and as whom; empty after an upgrade
-	accept        []byte // Sec-WebSocket-Accept, inside and outside alike
-	upgrade       []byte
-	page          []byte           // its origin
-	isOwnPage     bool             // whatever the policy says
-	request       *session.Request // for a back end that is told of it, or chosen by it; nil for others
-	owners        []*Route         // have admitted it,
-	grants        []headers.Owner
-	login         Login // with this result
-	cors          []http1.Field
-	directives    bool // the client knows them (.kl=Y)
-	marker        bool // it waits for a marker behind each answer
+	path       []byte
+	protocols  []byte
+	accept     []byte // Sec-WebSocket-Accept, inside and outside alike
+	upgrade    []byte
+	cors       []http1.Field
+	directives bool // the client knows them (.kl=Y)
+	marker     bool // it waits for a marker behind each answer
 }
 
 // outerOf copies what outlives the request.
-func outerOf(req *request, p *wse.Params) outerRequest {
-	r := req.Head
+func outerOf(r *http1.Request, p *wse.Params) outerRequest {
 	key, _ := r.Header("Sec-WebSocket-Key")
-	page, _ := r.Header("Origin")
 	return outerRequest{
-		owners: slices.Clone(req.owners), grants: slices.Clone(req.grants), login: Login{Identity: req.Identity, Expires: req.Expires},
 		path: bytes.Clone(r.Path), protocols: bytes.Clone(headers.Offered(r)),
 		accept: wsproto.AppendAccept(nil, key), upgrade: []byte(wsproto.UpgradeValue(r)),
-		page: bytes.Clone(page), cors: ownFields(req.cors), directives: p.Directives, marker: p.EndMarker,
+		directives: p.Directives, marker: p.EndMarker,
 	}
 }

@@ -1,4 +1,4 @@
-package streaming
+package emulation
 
 import (
 	"time"
@@ -12,13 +12,13 @@ import (
 
 // idle returns the idle timeout after which the client considers the connection dead. Heartbeats are sent well before
 // it.
-func (s *core) idle() time.Duration { return wse.IdleTimeout(s.Route().Options.Inactivity) }
+func (s *WebSocket) idle() time.Duration { return wse.IdleTimeout(s.Route().Options.Inactivity) }
 
 // Supersede ends the current downstream response because the client has requested a new one. heartbeat is the heartbeat
 // interval that the client asks for, or 0. A shorter interval is used if the client's idle timeout requires it.
 func (s *WebSocket) Supersede(heartbeat time.Duration) {
 	s.reconnect()
-	s.disarm()
+	s.Disarm()
 	if s.is(modeServed) {
 		s.Tally.Reconnects++
 	}
@@ -50,7 +50,7 @@ func (s *WebSocket) StreamHead(r *http1.Reply, p *wse.Params) {
 func (s *WebSocket) Stream(conn session.Transport, p *wse.Params, isStrict bool, onSent func(n int)) {
 	w, t := s.w, conn
 	if p.BlockPadding > 0 {
-		z := &padded{Filter: transport.Filter{Transport: conn}, output: &s.output, block: p.BlockPadding}
+		z := &padded{Filter: transport.Filter{Transport: conn}, s: s, block: p.BlockPadding}
 		conn.Write(z.gzip.AppendHead(w.Out))
 		w.Out, t = w.Out[:0], z
 	}
@@ -58,9 +58,9 @@ func (s *WebSocket) Stream(conn session.Transport, p *wse.Params, isStrict bool,
 	if !isStrict {
 		w.Out = wse.AppendNOP(w.Out)
 	}
-	wait := p.FirstFlush > 0 && len(s.queued()) > 0 && s.State == session.StateOpen
+	wait := p.FirstFlush > 0 && len(s.Queued()) > 0 && s.State == session.StateOpen
 	if !wait {
-		w.Out = append(w.Out, s.queued()...)
+		w.Out = append(w.Out, s.Queued()...)
 	}
 	w.Out = wse.AppendPadding(w.Out, len(w.Out)-head, p.Padding)
 	t.Send(w.Out)
@@ -68,10 +68,10 @@ func (s *WebSocket) Stream(conn session.Transport, p *wse.Params, isStrict bool,
 	t.SetTimeout(0)
 	t.SetHandler(s)
 	s.Route().Tune(conn)
-	s.attach(t, len(w.Out)-head, p.Buffer)
+	s.BeginResponse(t, len(w.Out)-head, p.Buffer)
 	onSent(len(w.Out) - head)
 	if wait {
-		s.held = true
+		s.IsDelayed = true
 		t.SetTimeout(min(p.FirstFlush, session.DurationOf(s.period)))
 		return
 	}
@@ -81,9 +81,9 @@ func (s *WebSocket) Stream(conn session.Transport, p *wse.Params, isStrict bool,
 // flushed is called after the whole queue has been written to the response. It ends the response if that is due, and
 // lets a paused service write again.
 func (s *WebSocket) flushed() {
-	drained := s.emptied()
+	drained := s.ClearQueue()
 	switch {
-	case s.State != session.StateOpen || s.full():
+	case s.State != session.StateOpen || s.IsFull():
 		s.reconnect()
 	default:
 		s.arm()
@@ -98,14 +98,14 @@ func (s *WebSocket) reconnect() {
 	switch {
 	case s.poll != nil:
 		s.poll.respond()
-	case s.t != nil:
-		if s.held {
-			s.t.Write(s.queued())
-			s.emptied()
+	case s.Conn != nil:
+		if s.IsDelayed {
+			s.Conn.Write(s.Queued())
+			s.ClearQueue()
 		}
 		s.w.Out = wse.AppendReconnect(s.w.Out[:0])
-		s.t.Write(s.w.Out)
-		s.detach()
+		s.Conn.Write(s.w.Out)
+		s.EndResponse()
 		s.responded()
 	}
 }
@@ -129,9 +129,9 @@ type padded struct {
 	gzip  wse.Gzip
 	block int // bytes of padding per write
 
-	output *output // the session output that writes to this transport
-	burst  int     // bytes of padding since the last call of catchUp
-	isOwed bool    // a call of catchUp has been posted
+	s      *WebSocket // the session that writes to this transport
+	burst  int        // bytes of padding since the last call of catchUp
+	isOwed bool       // a call of catchUp has been posted
 }
 
 // maxPaddingBurst limits the padding per loop turn, in bytes. Beyond it, all remaining writes of the turn share one
@@ -161,7 +161,7 @@ func (t *padded) pass(p []byte, write func([]byte)) {
 		t.burst += block
 	case !t.isOwed:
 		t.isOwed = true
-		t.output.w.Loop.Post(t.catchUp)
+		t.s.w.Loop.Post(t.catchUp)
 	}
 	b := buffers.Get(2*len(p) + block + 8) // ample room for the headers of the blocks
 	b.B = t.gzip.Append(b.B, p, block)
@@ -172,7 +172,7 @@ func (t *padded) pass(p []byte, write func([]byte)) {
 // catchUp sends one block of padding for all the writes that were sent without one.
 func (t *padded) catchUp() {
 	t.burst, t.isOwed = 0, false
-	if t.output.t == session.Transport(t) {
+	if t.s.Conn == session.Transport(t) {
 		t.Write(nil)
 	}
 }

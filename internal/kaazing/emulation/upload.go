@@ -1,4 +1,4 @@
-package streaming
+package emulation
 
 import (
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
@@ -81,7 +81,7 @@ func (u *Upload) Receive(p []byte) (n int, isComplete bool, err error) {
 	case u.body.Done() && !u.discards:
 		err = u.dec.End()
 	case !u.body.Done() && !u.Stall():
-		u.req.Conn().SetTimeout(u.w.BodyTimeout)
+		u.req.Conn().SetTimeout(u.w.bodyTimeout)
 	}
 	return n, u.body.Done(), err
 }
@@ -106,7 +106,7 @@ func (u *Upload) resume() {
 		return
 	}
 	u.req.Conn().Resume()
-	u.req.Conn().SetTimeout(u.w.BodyTimeout)
+	u.req.Conn().SetTimeout(u.w.bodyTimeout)
 	u.req.Resume()
 }
 
@@ -170,8 +170,8 @@ func (u *Upload) decode(p []byte) error {
 // pong or CLOSE may be queued behind the message.
 func (u *Upload) recordActivity() {
 	u.s.set(modePinged, false)
-	if u.s.clock != nil {
-		u.s.clock.Heard(u.w.Worker)
+	if u.s.Clock != nil {
+		u.s.Clock.Heard(u.w.Worker)
 	}
 }
 
@@ -197,7 +197,7 @@ func (u *Upload) deliver(f *wse.Frame) {
 		m := &s.w.frame
 		*m = wsproto.Frame{Op: op, Fin: true, Len: int64(len(f.Data)), Data: f.Data}
 		s.Received(m)
-		s.recv.Frame(s, m)
+		s.Receiver.Frame(s, m)
 	}
 }
 
@@ -219,6 +219,6 @@ func (u *Upload) Reset() {
 func (s *WebSocket) pong() {
 	if s.set(modePongDue, s.Congested()); s.State == session.StateOpen && !s.is(modePongDue) {
 		s.w.Out = wse.AppendPong(s.w.Out[:0], s.enc)
-		s.afterWrite(s.put(s.w.Out))
+		s.afterWrite(s.Put(s.w.Out))
 	}
 }

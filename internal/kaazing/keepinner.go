@@ -1,8 +1,9 @@
-package front
+package kaazing
 
 import (
 	"slices"
 
+	"github.com/kzfast/kzfast/internal/front"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/session/websocket"
 	"github.com/kzfast/kzfast/internal/snapshot/columns"
@@ -30,15 +31,15 @@ type KeptInner struct {
 // Snapshot implements [session.Session].
 func (i *inner) Snapshot(session.Passage) (any, bool) {
 	o := &i.outer
-	if len(o.owners) > 0 { // the snapshot has no room for what they have granted
+	if !i.CanSnapshot() {
 		return nil, false
 	}
 	k := &KeptInner{
-		Path: o.path, Protocols: o.protocols, Authorization: o.authorization, Accept: o.accept, Upgrade: o.upgrade, CORS: linesOf(o.cors), Page: o.page,
+		Path: o.path, Protocols: o.protocols, Authorization: i.Authorization, Accept: o.accept, Upgrade: o.upgrade, CORS: front.LinesOf(o.cors), Page: i.Origin,
 		Directives: o.directives, Marker: o.marker, Target: i.target, Challenges: i.challenges, Frames: i.frames, Asks: i.asks,
 	}
-	if q := o.request; q != nil {
-		k.Request, k.Fields, k.Host, k.Below, k.Query, k.Secure = true, linesOf(q.Fields), q.Host, q.Subpath, q.Query, q.Secure
+	if q := i.Outer; q != nil {
+		k.Request, k.Fields, k.Host, k.Below, k.Query, k.Secure = true, front.LinesOf(q.Fields), q.Host, q.Subpath, q.Query, q.Secure
 	}
 	if i.held != nil {
 		k.Held = slices.Clone(i.held.B)
@@ -46,29 +47,38 @@ func (i *inner) Snapshot(session.Passage) (any, bool) {
 	return k, true
 }
 
+// innerOf returns the snapshots of a WebSocket and of its extended handshake. k is nil for any other session.
+func innerOf(about *session.Snapshot) (ws *websocket.WebSocketSnapshot, k *KeptInner) {
+	ws, ok := about.What.(*websocket.WebSocketSnapshot)
+	if ok {
+		k, _ = ws.Receiver.(*KeptInner)
+	}
+	return ws, k
+}
+
+// IsInHandshake reports whether the client of a snapshot is still in the extended handshake, and so has not logged in.
+func IsInHandshake(about *session.Snapshot) bool {
+	_, k := innerOf(about)
+	return k != nil
+}
+
 // goOn continues the handshake inside ws.
-func (k *KeptInner) goOn(w *Worker, about *session.Snapshot, ws *websocket.WebSocketSnapshot, r *Route, p Passage) {
-	i := &inner{w: w, route: r, target: k.Target, challenges: k.Challenges, frames: k.Frames, asks: k.Asks, outer: outerRequest{
-		path: k.Path, protocols: k.Protocols, authorization: k.Authorization, accept: k.Accept, upgrade: k.Upgrade,
-		cors: fieldsOf(k.CORS), page: k.Page, directives: k.Directives, marker: k.Marker,
+func (k *KeptInner) goOn(h *extension, about *session.Snapshot, ws *websocket.WebSocketSnapshot, r *front.Route, p front.Passage) {
+	w := h.w
+	i := &inner{target: k.Target, challenges: k.Challenges, frames: k.Frames, asks: k.Asks, outer: outerRequest{
+		path: k.Path, protocols: k.Protocols, accept: k.Accept, upgrade: k.Upgrade,
+		cors: front.FieldsOf(k.CORS), directives: k.Directives, marker: k.Marker,
 	}}
+	i.Nested = front.Nested{Worker: w, Route: r, Origin: k.Page, Authorization: k.Authorization}
 	if k.Request {
-		i.outer.request = &session.Request{Fields: fieldsOf(k.Fields), Host: k.Host, Subpath: k.Below, Query: k.Query, Secure: k.Secure}
+		i.Outer = &session.Request{Fields: front.FieldsOf(k.Fields), Host: k.Host, Subpath: k.Below, Query: k.Query, Secure: k.Secure}
 	}
 	if len(k.Held) > 0 {
 		i.held = buffers.Clone(k.Held)
 	}
-	ws.Continue(w.Worker, about, w.extended.phase(i), &innerPassage{p, i})
-	if i.asks && i.ws != nil {
+	ws.Continue(w.Worker, about, h.phase(i), &innerPassage{p, i})
+	if i.asks && i.Socket != nil {
 		w.Loop.Post(i.again)
-	}
-}
-
-// again asks the guard that the old process was waiting for.
-func (i *inner) again() {
-	if !i.done && i.held != nil && i.ws.State == session.StateOpen {
-		i.asks = false
-		i.requests()
 	}
 }
 
@@ -81,7 +91,7 @@ type innerPassage struct {
 // Continue implements [session.Passage].
 func (p *innerPassage) Continue(number int, open func(session.Transport) session.Handler) {
 	p.Passage.Continue(number, func(t session.Transport) session.Handler {
-		p.i.t = t
+		p.i.Conn = t
 		open(t)
 		return innerConn{p.i}
 	})
@@ -90,6 +100,6 @@ func (p *innerPassage) Continue(number int, open func(session.Transport) session
 // Continue implements [session.Continuer].
 func (p *phase) Continue(ch session.Channel, _ any, _ session.Passage) session.Receiver {
 	i := p.next
-	i.ws, p.next = websocket.Of(ch), nil
+	i.Socket, p.next = websocket.Of(ch), nil
 	return i
 }

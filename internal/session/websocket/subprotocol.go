@@ -1,4 +1,4 @@
-package front
+package websocket
 
 import (
 	"slices"
@@ -19,9 +19,9 @@ type Subprotocols struct {
 	TokenMarker string
 }
 
-// choose picks a session's subprotocol from the list that the client offers. The service's own subprotocols take
+// Choose picks a session's subprotocol from the list that the client offers. The service's own subprotocols take
 // precedence, in the service's order (protocol.md §1.7). ok is false if the client has to be refused.
-func (s *Subprotocols) choose(offered []byte) (protocol string, ok bool) {
+func (s *Subprotocols) Choose(offered []byte) (protocol string, ok bool) {
 	protocols, ok := s.candidates(offered, false)
 	if len(protocols) == 0 {
 		return "", ok
@@ -29,9 +29,9 @@ func (s *Subprotocols) choose(offered []byte) (protocol string, ok bool) {
 	return strings.Clone(protocols[0]), ok // Copy the name, so that the session does not retain the whole list.
 }
 
-// offer returns those of the client's subprotocols that a backend may choose from, in order of preference. ok is false
+// Offer returns those of the client's subprotocols that a backend may choose from, in order of preference. ok is false
 // if the client has to be refused.
-func (s *Subprotocols) offer(offered []byte) (protocols []string, ok bool) {
+func (s *Subprotocols) Offer(offered []byte) (protocols []string, ok bool) {
 	return s.candidates(offered, true)
 }
 
@@ -77,17 +77,17 @@ func (s *Subprotocols) mayPass(name string) bool {
 	return s.Passed == nil || slices.Contains(s.Passed, name)
 }
 
-// selected returns the subprotocol to name in the 101 response. If none was chosen and the client has sent a login
+// Selected returns the subprotocol to name in the 101 response. If none was chosen and the client has sent a login
 // token in its list, that is TokenMarker, because browsers fail a handshake that selects none of their subprotocols.
-func (s *Subprotocols) selected(chosen string, offered []byte) string {
+func (s *Subprotocols) Selected(chosen string, offered []byte) string {
 	if _, _, hasToken := headers.CutToken(offered, s.TokenMarker); hasToken && chosen == "" {
 		return s.TokenMarker
 	}
 	return chosen
 }
 
-// firstSubprotocol returns the first offered subprotocol for which fits reports true, or "".
-func firstSubprotocol(offered []byte, fits func(name string) bool) string {
+// FirstSubprotocol returns the first offered subprotocol for which fits reports true, or "".
+func FirstSubprotocol(offered []byte, fits func(name string) bool) string {
 	text := string(offered) // All names share this one allocation.
 	for start, end := wsx.NextItem(offered, 0); start < end; start, end = wsx.NextItem(offered, end) {
 		if name := text[start:end]; name != wsx.Subprotocol && fits(name) {

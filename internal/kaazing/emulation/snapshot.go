@@ -1,4 +1,4 @@
-package streaming
+package emulation
 
 import (
 	"net/netip"
@@ -6,7 +6,9 @@ import (
 
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/session/streaming"
 	"github.com/kzfast/kzfast/internal/snapshot/columns"
+	"github.com/kzfast/kzfast/internal/transport"
 	"github.com/kzfast/kzfast/wsproto/wse"
 )
 
@@ -14,7 +16,7 @@ func init() { columns.Register("wse", new(EmulatedSnapshot)) }
 
 // An EmulatedSnapshot is the snapshot of a [WebSocket] for a binary upgrade, including its pending requests.
 type EmulatedSnapshot struct {
-	Outlet   KeptOutlet
+	Outlet   streaming.KeptOutlet
 	ID       wse.ID
 	Remote   netip.AddrPort
 	Encoding uint8
@@ -49,13 +51,13 @@ type UploadSnapshot struct {
 // Snapshot implements [session.Session].
 func (s *WebSocket) Snapshot(p session.Passage) (any, bool) {
 	k := &EmulatedSnapshot{
-		ID: s.ID, Remote: s.remote, Encoding: uint8(s.enc), Up: s.upSeq.Keep(), Down: s.downSeq.Keep(),
-		Period: session.DurationOf(s.period), Pinged: s.since(s.pingTick), Partial: s.out.Keep(),
+		ID: s.ID, Remote: s.RemoteAddr(), Encoding: uint8(s.enc), Up: s.upSeq.Keep(), Down: s.downSeq.Keep(),
+		Period: session.DurationOf(s.period), Pinged: s.Since(s.pingTick), Partial: s.Partial.Keep(),
 		Sequenced: s.is(modeSequenced), Ping: s.is(modePing), PongOwed: s.is(modePinged), Paused: s.is(modePaused),
 		PeerClosed: s.is(modePeerClosed), Served: s.is(modeServed), Promised: s.is(modeIdleTimeout), TakesLast: s.is(modeTakesLast),
 	}
 	var ok bool
-	if k.Receiver, ok = s.recv.Snapshot(p); !ok {
+	if k.Receiver, ok = s.Receiver.Snapshot(p); !ok {
 		return nil, false
 	}
 	if q := s.poll; q != nil {
@@ -70,7 +72,13 @@ func (s *WebSocket) Snapshot(p session.Passage) (any, bool) {
 			return nil, false
 		}
 	}
-	k.Outlet, ok = s.output.keep(&s.Out, p)
+	if z, isPadded := s.Conn.(*padded); isPadded {
+		k.Outlet, ok = s.SnapshotOutput(z.Transport, p)
+		k.Outlet.Padding = z.block
+		k.Outlet.Sum, k.Outlet.Size = z.gzip.Keep()
+	} else {
+		k.Outlet, ok = s.SnapshotOutput(s.Conn, p)
+	}
 	return k, ok
 }
 
@@ -81,12 +89,12 @@ func (k *EmulatedSnapshot) Busy() bool { return k.Partial != nil || k.Upload != 
 // before the service resumes.
 func (k *EmulatedSnapshot) Restore(w *Table, about *session.Snapshot, r *session.Route, p session.Passage, restoreRequests func(*WebSocket)) {
 	s := &WebSocket{
-		core:   w.newCore(k.ID, k.Remote, boundOf(r)),
+		Core: w.NewCore(k.ID, k.Remote, boundOf(r)), w: w,
 		period: session.TicksOf(k.Period), pingTick: w.Ticks() - session.TicksOf(k.Pinged), enc: wse.Encoding(k.Encoding),
 	}
 	s.upSeq.Continue(k.Up)
 	s.downSeq.Continue(k.Down)
-	s.out.Continue(k.Partial)
+	s.Partial.Continue(k.Partial)
 	for _, m := range []struct {
 		mode mode
 		on   bool
@@ -97,25 +105,29 @@ func (k *EmulatedSnapshot) Restore(w *Table, about *session.Snapshot, r *session
 		s.set(m.mode, m.on)
 	}
 	w.sockets[s.ID] = s
-	w.stray(&s.ID)
-	w.Continue(s, about, r)
-	s.counters = s.Tally
-	k.Outlet.goOn(&s.output, s, s, r, p)
-	if k.PongOwed && s.t != nil {
-		s.reading.Check(w.Worker, s.t) // sets the baseline for the next check
+	s.Restore(s, &k.Outlet, about, r, p, func(t session.Transport) session.Transport {
+		if k.Outlet.Padding <= 0 {
+			return t
+		}
+		z := &padded{Filter: transport.Filter{Transport: t}, s: s, block: k.Outlet.Padding}
+		z.gzip.Continue(k.Outlet.Sum, k.Outlet.Size)
+		return z
+	})
+	if k.PongOwed && s.Conn != nil {
+		s.reading.Check(w.Worker, s.Conn) // sets the baseline for the next check
 	}
-	if s.State == session.StateClosing && s.t == nil && !k.PeerClosed {
-		s.clock = new(session.CloseClock)
+	if s.State == session.StateClosing && s.Conn == nil && !k.PeerClosed {
+		s.Clock = new(session.CloseClock)
 	}
 	restoreRequests(s)
-	s.recv = r.Resume(s, k.Receiver, p)
+	s.Receiver = r.Resume(s, k.Receiver, p)
 }
 
 // Restore is like Begin, for a poll restored from a snapshot.
 func (p *Poll) Restore(s *WebSocket, req Pending, k *PollSnapshot) {
 	*p = Poll{s, req, newPollHead(k.NoSniff, k.ContentType, k.CacheControl)}
-	s.poll, s.previous[0] = p, req.Conn()
-	s.disarm()
+	s.poll, s.Previous[0] = p, req.Conn()
+	s.Disarm()
 	s.arm()
 }
 
@@ -129,6 +141,6 @@ func (u *Upload) Restore(s *WebSocket, req Pending, k *UploadSnapshot) {
 		u.throttled = true
 		req.Conn().SetTimeout(session.Tick)
 	default:
-		req.Conn().SetTimeout(s.w.BodyTimeout)
+		req.Conn().SetTimeout(s.w.bodyTimeout)
 	}
 }

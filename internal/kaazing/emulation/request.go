@@ -1,4 +1,4 @@
-package streaming
+package emulation
 
 import (
 	"github.com/kzfast/kzfast/internal/httpproto/http1"

@@ -1,4 +1,4 @@
-package streaming
+package emulation
 
 import (
 	"bytes"
@@ -33,16 +33,16 @@ func newPollHead(noSniff bool, contentType, cacheControl []byte) *pollHead {
 // Begin makes req the downstream of s, and reports whether it has to wait for data. If not, the caller must call Fill.
 func (p *Poll) Begin(s *WebSocket, req Pending, params *wse.Params) (waits bool) {
 	*p = Poll{s, req, newPollHead(params.NoSniff, params.ContentType, params.CacheControl)}
-	s.previous = [2]session.Transport{req.Conn()}
+	s.Previous = [2]session.Transport{req.Conn()}
 	if s.hasOutput() {
 		return false
 	}
-	s.poll, s.lastWrite = p, s.w.Ticks()
+	s.poll, s.LastWrite = p, s.w.Ticks()
 	s.arm()
 	return true
 }
 
-func (s *core) hasOutput() bool { return len(s.queued()) > 0 || s.State != session.StateOpen }
+func (s *WebSocket) hasOutput() bool { return len(s.Queued()) > 0 || s.State != session.StateOpen }
 
 // respondToPoll responds to the waiting poll if there is data. It is posted, so that one response carries everything
 // that is written in one turn of the loop.
@@ -61,11 +61,11 @@ func (p *Poll) respond() {
 // Fill builds the poll's response in r from the queued data. The body aliases the table's scratch buffer.
 func (p *Poll) Fill(r *http1.Reply) {
 	s, w, h := p.s, p.s.w, p.head
-	w.text = append(w.text[:0], s.queued()...)
-	w.text = wse.AppendReconnect(w.text)
-	drained := s.emptied()
+	w.Text = append(w.Text[:0], s.Queued()...)
+	w.Text = wse.AppendReconnect(w.Text)
+	drained := s.ClearQueue()
 	wse.DownstreamHead(r, s.enc, &wse.Params{NoSniff: h.noSniff, ContentType: h.contentType, CacheControl: h.cacheControl}, s.idle(), true)
-	r.Body = w.text
+	r.Body = w.Text
 	s.responded()
 	if drained {
 		s.Drained()

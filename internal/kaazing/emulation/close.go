@@ -1,7 +1,8 @@
-package streaming
+package emulation
 
 import (
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/session/streaming"
 	"github.com/kzfast/kzfast/wsproto"
 	"github.com/kzfast/kzfast/wsproto/wse"
 )
@@ -32,7 +33,7 @@ func (s *WebSocket) CloseWrite(wsproto.Code, string) bool {
 	}
 	s.set(modeTakesLast, true)
 	switch {
-	case s.t != nil:
+	case s.Conn != nil:
 		s.reconnect()
 	case s.poll != nil:
 		s.w.Loop.Post(s.respondToPoll)
@@ -44,30 +45,30 @@ func (s *WebSocket) CloseWrite(wsproto.Code, string) bool {
 
 // awaitCloseResponse starts the timeout for the client's CLOSE.
 func (s *WebSocket) awaitCloseResponse() {
-	s.clock, s.lastWrite = new(session.CloseClock), s.w.Ticks()
-	s.clock.Start(s.w.Worker, s.closingPeer())
-	s.after(s.clock.Interval())
+	s.Clock, s.LastWrite = new(session.CloseClock), s.w.Ticks()
+	s.Clock.Start(s.w.Worker, s.closingPeer())
+	s.after(s.Clock.Interval())
 }
 
 // isCloseOverdue reports whether the wait for the client's CLOSE has timed out, and reports the client's progress to
 // the service as a side effect. While the gateway's CLOSE is still queued, the client instead has DetachTimeout to
 // request the next downstream.
 func (s *WebSocket) isCloseOverdue() bool {
-	hasExpired := s.clock.Check(s.w.Worker, s.closingPeer())
-	if len(s.queued()) == 0 {
+	hasExpired := s.Clock.Check(s.w.Worker, s.closingPeer())
+	if len(s.Queued()) == 0 {
 		return hasExpired
 	}
-	if s.lagged {
-		s.lastWrite = s.w.Ticks()
+	if s.Lagged {
+		s.LastWrite = s.w.Ticks()
 	}
-	return s.since(s.lastWrite) >= s.w.DetachTimeout
+	return s.Since(s.LastWrite) >= s.w.DetachTimeout
 }
 
 // sendClose sends or queues CLOSE as the last frame. If the queue is full, it aborts the session and returns false.
 func (s *WebSocket) sendClose() bool {
-	s.out.Release()
+	s.Partial.Release()
 	s.w.Out = wse.AppendClose(s.w.Out[:0])
-	if !s.put(s.w.Out) {
+	if !s.Put(s.w.Out) {
 		s.Ends(session.BySlowness)
 		s.Abort()
 		return false
@@ -84,20 +85,20 @@ const closeFrameBytes = 4
 func (s *WebSocket) peerClosed() {
 	s.set(modePeerClosed, true)
 	s.set(modeTakesLast, false)
-	s.clock = nil
+	s.Clock = nil
 	wasOpen, code := s.State == session.StateOpen, wsproto.CodeNoStatus
 	if wasOpen {
 		s.Ends(session.ByClient)
 		if !s.sendClose() {
 			return
 		}
-	} else if t := s.unreceived(); len(s.queued()) > closeFrameBytes || t != nil && t.Pending() > queueHigh {
+	} else if t := s.Unreceived(); len(s.Queued()) > closeFrameBytes || t != nil && t.Pending() > streaming.QueueHigh {
 		// Messages are still unsent. The thresholds ignore smaller amounts, which may be only framing.
 		code = wsproto.CodeAbnormal
 	}
 	s.finish(code)
 	switch {
-	case !wasOpen && len(s.queued()) == 0:
+	case !wasOpen && len(s.Queued()) == 0:
 		s.remove()
 	case s.Connection() == nil:
 		s.after(s.w.CloseTimeout)
@@ -111,7 +112,7 @@ func (s *WebSocket) Abort() {
 	if s.State != session.StateEnded {
 		s.Ends(session.ByServer)
 		s.State = session.StateEnded
-		s.disarm()
+		s.Disarm()
 		s.w.Loop.Post(s.reset)
 	}
 }
@@ -128,9 +129,9 @@ func (s *WebSocket) reset() {
 			u.resume()
 		}
 	}
-	if s.t != nil || s.poll != nil {
+	if s.Conn != nil || s.poll != nil {
 		s.w.Out = wse.AppendClose(s.w.Out[:0])
-		s.put(s.w.Out)
+		s.Put(s.w.Out)
 		s.reconnect()
 	}
 	s.remove()
@@ -142,7 +143,7 @@ func (s *WebSocket) remove() {
 		return
 	}
 	delete(s.w.sockets, s.ID)
-	s.release()
+	s.Free()
 	s.finish(wsproto.CodeAbnormal)
 	s.w.Remove(s)
 }
@@ -151,15 +152,15 @@ func (s *WebSocket) remove() {
 func (s *WebSocket) finish(code wsproto.Code) {
 	if !s.IsReported() {
 		s.w.Over(s, code)
-		s.recv.Closed(s, code, nil)
+		s.Receiver.Closed(s, code, nil)
 	}
 }
 
 func (s *WebSocket) closingPeer() *session.ClosingPeer {
-	t := s.unreceived()
+	t := s.Unreceived()
 	p := &session.ClosingPeer{
-		Side: session.ClientSide, Channel: s, Transport: t, Pair: s.recv.Pair(), Sent: &s.Out, Received: s.In,
-		IsPaused: s.isHeld() || t == nil && s.isReceiving(), IsIgnored: s.Discards(),
+		Side: session.ClientSide, Channel: s, Transport: t, Pair: s.Receiver.Pair(), Sent: &s.Out, Received: s.In,
+		IsPaused: s.isHeld() || t == nil && s.IsReceiving(), IsIgnored: s.Discards(),
 	}
 	if s.up != nil {
 		held := s.up.dec.Held()

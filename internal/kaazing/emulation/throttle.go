@@ -1,4 +1,4 @@
-package streaming
+package emulation
 
 import (
 	"time"
@@ -51,7 +51,7 @@ func (w *Table) allowance(m *clientlimit.Meter, n int) int {
 func (u *Upload) throttle(m *clientlimit.Meter) {
 	wait, option := m.Wait()
 	if !u.throttled {
-		u.s.ReportThrottled(u.s.remote, option)
+		u.s.ReportThrottled(u.s.RemoteAddr(), option)
 	}
 	u.throttled = true
 	u.req.Conn().Pause()
@@ -90,6 +90,6 @@ func (s *WebSocket) DelaysEnvelope() bool {
 	}
 	_, option := m.Wait()
 	s.set(modePinged, false) // the client's pong may be in the delayed request
-	s.ReportThrottled(s.remote, option)
+	s.ReportThrottled(s.RemoteAddr(), option)
 	return true
 }

@@ -1,4 +1,4 @@
-package streaming
+package emulation
 
 import (
 	"time"
@@ -14,9 +14,9 @@ func (s *WebSocket) arm() {
 	switch {
 	case s.State != session.StateOpen:
 	case s.Connection() != nil:
-		next := session.DurationOf(s.period) - s.since(s.lastWrite)
+		next := session.DurationOf(s.period) - s.Since(s.LastWrite)
 		if half := s.Route().Options.Inactivity / 2; half > 0 && s.is(modePing) {
-			next = min(next, half-s.since(s.pingTick))
+			next = min(next, half-s.Since(s.pingTick))
 		}
 		s.Connection().SetTimeout(max(next, time.Millisecond))
 	default:
@@ -25,35 +25,29 @@ func (s *WebSocket) arm() {
 }
 
 // after sets the timer of a session without a downstream.
-func (s *WebSocket) after(d time.Duration) {
-	l := &s.w.waiting.lost
-	if s.is(modeServed) {
-		l = &s.w.waiting.expected
-	}
-	s.await(l, s, d)
-}
+func (s *WebSocket) after(d time.Duration) { s.Await(s, s.is(modeServed), d) }
 
 // Timeout implements [session.Handler].
 func (s *WebSocket) Timeout() {
 	switch {
 	case s.State == session.StateEnded:
 		return
-	case s.clock != nil && !s.isCloseOverdue():
-		s.after(s.clock.Interval())
+	case s.Clock != nil && !s.isCloseOverdue():
+		s.after(s.Clock.Interval())
 		return
-	case s.State == session.StateClosing || s.t == nil && s.poll == nil:
-		if s.clock != nil && len(s.queued()) == 0 && !s.Out.IsEmpty() {
+	case s.State == session.StateClosing || s.Conn == nil && s.poll == nil:
+		if s.Clock != nil && len(s.Queued()) == 0 && !s.Out.IsEmpty() {
 			s.w.expire(s.ID)
 		}
 		// If only the gateway's CLOSE is undelivered, nothing is lost by resetting the connection.
-		if t := s.unreceived(); t != nil && s.clock != nil && s.Out.IsEmpty() {
+		if t := s.Unreceived(); t != nil && s.Clock != nil && s.Out.IsEmpty() {
 			t.Abort()
 		}
 		s.Ends(session.ByIdling)
 		s.reset()
 		return
-	case s.held:
-		s.writeHeld()
+	case s.IsDelayed:
+		s.WriteDelayed()
 		s.flushed()
 		return
 	}
@@ -64,8 +58,8 @@ func (s *WebSocket) Timeout() {
 // SendHeartbeatEarlier makes the next heartbeat due earlier by pause, the time for which the process was suspended. The
 // client's timeout kept running during that time.
 func (s *WebSocket) SendHeartbeatEarlier(pause time.Duration) {
-	if s.State == session.StateOpen && s.clock == nil && !s.held && s.Connection() != nil {
-		s.lastWrite -= session.TicksOf(pause)
+	if s.State == session.StateOpen && s.Clock == nil && !s.IsDelayed && s.Connection() != nil {
+		s.LastWrite -= session.TicksOf(pause)
 		s.arm()
 	}
 }
@@ -78,8 +72,8 @@ func (s *WebSocket) isHeld() bool { return s.is(modePaused) || s.up != nil && s.
 func (s *WebSocket) sendHeartbeat() {
 	half := s.Route().Options.Inactivity / 2
 	switch {
-	case half > 0 && s.is(modePing) && s.since(s.pingTick) >= half-session.Tick:
-		isReading := s.t != nil && (s.reading.Check(s.w.Worker, s.t) || s.isReceiving())
+	case half > 0 && s.is(modePing) && s.Since(s.pingTick) >= half-session.Tick:
+		isReading := s.Conn != nil && (s.reading.Check(s.w.Worker, s.Conn) || s.IsReceiving())
 		if s.is(modePinged) && !isReading && !s.isHeld() {
 			s.Ends(session.ByIdling)
 			s.set(modePeerClosed, true)
@@ -91,9 +85,9 @@ func (s *WebSocket) sendHeartbeat() {
 		s.set(modePinged, true)
 		s.pingTick = s.w.Ticks()
 		s.w.Out = wse.AppendPing(s.w.Out[:0], s.enc)
-		s.afterWrite(s.put(s.w.Out))
-	case s.since(s.lastWrite) >= session.DurationOf(s.period)-session.Tick:
+		s.afterWrite(s.Put(s.w.Out))
+	case s.Since(s.LastWrite) >= session.DurationOf(s.period)-session.Tick:
 		s.w.Out = wse.AppendNOP(s.w.Out[:0])
-		s.afterWrite(s.put(s.w.Out))
+		s.afterWrite(s.Put(s.w.Out))
 	}
 }
