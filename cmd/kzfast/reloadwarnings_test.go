@@ -85,6 +85,15 @@ func TestReloadsAndUpgradesPrintTheWarningsOfCheck(t *testing.T) {
 	expect("reloaded", "reload")
 }
 
+func TestNewHomeHasNoWarningsThatAReloadWouldRepeat(t *testing.T) {
+	t.Parallel()
+	s := newShell(t)
+	s.expect(0, "", "init", "home")
+	if got := warningsIn(s.expect(0, "0 error(s)", "check", "--resolve", "home/conf/gateway-config.xml")); len(got) > 0 {
+		t.Errorf("got %q", got)
+	}
+}
+
 // warningsIn returns the warnings and notes in a command's output, sorted.
 func warningsIn(output string) []string {
 	lines := slices.DeleteFunc(strings.Split(output, "\n"), func(line string) bool {

@@ -41,7 +41,7 @@ func targetsOf(cfg *conf.Config, r *route) (list []target) {
 	if len(s.Balances) > 0 {
 		list = append(list, target{kind: balanced, name: s.Name, subpaths: passesSubpaths(s)})
 	}
-	if s.Directory != nil && s.Directory.Directory != filepath.Join(cfg.WebDir, "commandcenter") { // The Command Center's files are not secret.
+	if s.Directory != nil && !isCommandCenter(cfg, s) { // The Command Center's files are not secret.
 		list = append(list, target{kind: files, path: trimSlash(filepath.ToSlash(realPath(s.Directory.Directory))) + "/", subpaths: true})
 	}
 	for _, u := range s.Connects {

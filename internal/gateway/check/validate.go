@@ -103,6 +103,9 @@ func predictWarnings(cfg *conf.Config, explained conf.Diagnostics) (found conf.D
 		if s.Directory == nil || s.Tolerated != "" {
 			continue
 		}
+		if isCommandCenter(cfg, s) && cfg.Gateway.Operators.Realm != nil { // The gateway serves its built-in files.
+			continue
+		}
 		subject := fmt.Sprintf("service %q: <directory> ", s.Name)
 		isExplained := slices.ContainsFunc(explained, func(d conf.Diagnostic) bool { return strings.HasPrefix(d.Text, subject) })
 		if _, err := os.Stat(s.Directory.Directory); errors.Is(err, fs.ErrNotExist) && !isExplained {
@@ -115,6 +118,11 @@ func predictWarnings(cfg *conf.Config, explained conf.Diagnostics) (found conf.D
 			Text: "the gateway would have no admin socket: " + err.Error()})
 	}
 	return found.OnThisHost(conf.Warning)
+}
+
+// isCommandCenter reports whether the directory service s names the Command Center's folder.
+func isCommandCenter(cfg *conf.Config, s *conf.Service) bool {
+	return s.Directory.Directory == filepath.Join(cfg.WebDir, "commandcenter")
 }
 
 // tryBuild reports why build fails. The cause may lie in the files, names or environment of this host.
