@@ -63,7 +63,15 @@ async function request(where, options) {
   throw problem;
 }
 
-export const ask = async (where, signal) => (await request(where, { signal })).json();
+/**
+ * Reads an endpoint. A body that is cut off or times out is a Problem too.
+ * @param {string} where
+ * @param {AbortSignal} [signal]
+ */
+export async function ask(where, signal) {
+  const r = await request(where, { signal });
+  return r.json().catch((e) => { throw e.name === 'AbortError' && signal?.aborted ? e : unreachable(); });
+}
 
 /** Changes something. The header shows that a page of the cluster asks, not a foreign one. */
 export async function change(method, where, body, signal) {
