@@ -45,16 +45,8 @@ func (h exampleHost) says(args ...string) string {
 //ci:slow
 func TestReadmeExampleRaisesNoAlarm(t *testing.T) {
 	t.Parallel()
-	harness.Installed(t, "nft", "nftables")
-	l, example := harness.NewLab(t, 4), string(harness.ReadFile(t, "../conf/examples/member.xml"))
+	l, example := harness.NewLab(t, 2), string(harness.ReadFile(t, "../conf/examples/member.xml"))
 	quiet := []exampleHost{startExample(t, l, 0, example, 1), startExample(t, l, 1, example, 2)}
-
-	// On the third host, a firewall drops the packets for one loopback seed, and the fourth host's rejects those for another seed.
-	rule := "table ip closed { chain input { type filter hook input priority 0; tcp dport 5942 drop; }; }"
-	harness.Output(t, exec.CommandContext(t.Context(), "ip", "netns", "exec", l.Namespace(2), "nft", rule))
-	l.Refuse(3, 5943)
-	hidden := []string{"127.0.0.1:5942", l.Address(3) + ":5943"}
-	blocked := startExample(t, l, 2, strings.NewReplacer("127.0.0.1:5943", hidden[1], "127.0.0.1:594${n}", l.Address(2)+":594${n}").Replace(example), 1)
 
 	for end := time.Now().Add(2 * time.Minute); time.Now().Before(end); {
 		time.Sleep(10 * time.Second)
@@ -70,11 +62,28 @@ func TestReadmeExampleRaisesNoAlarm(t *testing.T) {
 			}
 		}
 	}
-	alarms := blocked.says("alarms")
-	for _, seed := range hidden {
-		if !strings.Contains(alarms, seed+", but a member there has never joined") {
-			t.Errorf("no alarm for %s behind a firewall:\n%s", seed, alarms)
-		}
+}
+
+//ci:slow
+func TestSeedsBehindAFirewallRaiseAlarms(t *testing.T) {
+	t.Parallel()
+	harness.Installed(t, "nft", "nftables")
+	l, example := harness.NewLab(t, 2), string(harness.ReadFile(t, "../conf/examples/member.xml"))
+	// The member's own firewall drops the packets for a loopback seed, and another host's rejects those for a second seed.
+	rule := "table ip closed { chain input { type filter hook input priority 0; tcp dport 5942 drop; }; }"
+	harness.Output(t, exec.CommandContext(t.Context(), "ip", "netns", "exec", l.Namespace(0), "nft", rule))
+	l.Refuse(1, 5943)
+	dropped, rejected := "127.0.0.1:5942", l.Address(1)+":5943"
+	h := startExample(t, l, 0, strings.NewReplacer("127.0.0.1:5943", rejected, "127.0.0.1:594${n}", l.Address(0)+":594${n}").Replace(example), 1)
+
+	time.Sleep(time.Minute) // The alarm waits that long.
+	var alarms string
+	const missing = ", but a member there has never joined"
+	if !harness.Holds(harness.Patience, func() bool {
+		alarms = h.says("alarms")
+		return strings.Contains(alarms, dropped+missing) && strings.Contains(alarms, rejected+missing)
+	}) {
+		t.Errorf("want alarms for %s and %s, got:\n%s", dropped, rejected, alarms)
 	}
 	if strings.Contains(alarms, "127.0.0.1:5941") {
 		t.Errorf("an alarm for a loopback seed at which nothing listens:\n%s", alarms)
