@@ -140,9 +140,13 @@ export const Alarm = ({ of }) => html`
 export const alarmKey = (a) => `${a.name} ${a.about} ${a.text}`;
 
 // The words with which the gateway's own messages begin. Any other first word may be a name or an address.
-const OPENING = new RegExp(`^(${`a add all an another cannot check clients close compare correct enable fix for free generate give have if in
-  invalid it its let list look make many member members more no nobody none not one only open other raise read release reloaded remove repair
-  replace restart restore run see send service set some start stop the there these they this to too try two use wait without`.split(/\s+/).join('|')}) `);
+const OPENING_WORDS = `
+  a add all an another ask cannot certificate check choose cleared client clients close compare connect connection correct drain enable filter
+  fix for free generate give have if in install invalid invitations it its keep let limit list log login look lower make many member members
+  more move no nobody none not nothing one only open other profiling raise read release reload reloaded remove renew repair replace restart
+  restore run see send service set some sort start stop the there these they this to too try two update upgrade use wait without write wrong
+  you`.trim().split(/\s+/);
+const OPENING = new RegExp(`^(${OPENING_WORDS.join('|')}) `);
 
 /**
  * Turns a message of the API into a sentence. A name or an address at its beginning keeps its case.
