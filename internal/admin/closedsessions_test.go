@@ -17,7 +17,10 @@ import (
 // Closed implements [ClosedSessions]: each member has had joe and then ann, the later members later.
 func (f *fake) Closed(context.Context) ([]api.ClosedSession, error) {
 	at := noon.Add(time.Duration(f.self.Name[len(f.self.Name)-1]) * time.Second)
-	return []api.ClosedSession{{Member: f.self.Name, User: "ann", Closed: at.Add(time.Hour)}, {Member: f.self.Name, User: "joe", Closed: at}}, nil
+	return []api.ClosedSession{
+		{Member: f.self.Name, User: "ann", Closed: at.Add(time.Hour), Code: 4008, Backend: "10.0.0.7:80"},
+		{Member: f.self.Name, User: "joe", Closed: at, CodeUnknown: true, Backend: "unix:/run/app"},
+	}, nil
 }
 
 func TestClosedSessionsCoverTheClusterBesideAnOlderRelease(t *testing.T) {
@@ -31,8 +34,13 @@ func TestClosedSessionsCoverTheClusterBesideAnOlderRelease(t *testing.T) {
 			}
 		})
 		for query, want := range map[string]string{
-			"":                   "member-2 ann, member-1 ann, member-2 joe, member-1 joe",
-			"?filter=user%3Djoe": "member-2 joe, member-1 joe",
+			"":                                "member-2 ann, member-1 ann, member-2 joe, member-1 joe",
+			"?filter=user%3Djoe":              "member-2 joe, member-1 joe",
+			"?filter=code%3D4008":             "member-2 ann, member-1 ann",
+			"?filter=codeUnknown%3F":          "member-2 joe, member-1 joe",
+			"?filter=backend%3D10.0.0.0/8":    "member-2 ann, member-1 ann",
+			"?filter=backend%3D10.0.0.7:81":   "",
+			"?filter=backend%3Dunix:/run/app": "member-2 joe, member-1 joe",
 		} {
 			var l api.List[api.ClosedSession]
 			g.ask("GET sessions/closed"+query, &l)

@@ -32,6 +32,7 @@ func (rc *requestContext) recordInterruption(why session.End) session.Ending {
 	if !rc.IsListed() {
 		return session.Ending{}
 	}
+	rc.recordCloseStatus()
 	return rc.w.RecordEnd(rc, 0).Ending
 }
 

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/balance/outcomes"
+	"github.com/kzfast/kzfast/internal/front/firstclose"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/session/loophttp"
 	"github.com/kzfast/kzfast/internal/transport"
@@ -20,8 +21,9 @@ type bridge struct {
 	conn           session.Transport
 	entry          *session.Entry
 
-	clientFrames *wsproto.Cursor // clientFrames tracks the client's frames. It is nil if their boundaries are unknown.
-	liveness     *liveness       // liveness is nil unless ws.inactivity.timeout is set.
+	clientFrames *wsproto.Cursor   // clientFrames tracks the client's frames. It is nil if their boundaries are unknown.
+	liveness     *liveness         // liveness is nil unless ws.inactivity.timeout is set.
+	firstClose   firstclose.Reader // firstClose has the Close frame that says why a WebSocket ends.
 	// inner tracks whether the backend is another gateway that holds a resumable session for this client. It is also
 	// used for plain HTTP responses.
 	inner innerSession
@@ -69,10 +71,10 @@ func (b *bridge) toServer(p []byte) {
 		return
 	}
 	if b.clientFrames != nil {
-		before := b.clientFrames.Messages()
+		before := *b.clientFrames
 		b.clientFrames.Skip(p)
-		b.sentToServer.Add(b.entry.Worker(), session.BackendSide, volumeOf(p, b.clientFrames.Messages()-before))
-		if b.clientFrames.SawClose() && !b.frames.cursor.SawClose() {
+		b.sentToServer.Add(b.entry.Worker(), session.BackendSide, volumeOf(p, b.clientFrames.Messages()-before.Messages()))
+		if b.clientFrames.SawClose() && b.firstClose.Read(session.Client, before, p) {
 			b.entry.EndedBy(session.Client, nil)
 		}
 	}
@@ -84,10 +86,13 @@ func (b *bridge) fromServer(p []byte) {
 	if s := b.frames.signals; s != nil && s.AwaitsFirst {
 		p = b.dropLateGreeting(p)
 	}
-	before, state := b.frames.cursor.Messages(), b.frames.state
+	before, state := b.frames.cursor, b.frames.state
 	b.server.Data(p)
+	if b.frames.cursor.SawClose() && b.firstClose.Read(session.Backend, before, p) {
+		b.entry.EndedBy(session.Backend, nil)
+	}
 	if state == passOpen || state == passClosing {
-		b.sentToClient.Add(b.entry.Worker(), session.ClientSide, volumeOf(p, b.frames.cursor.Messages()-before))
+		b.sentToClient.Add(b.entry.Worker(), session.ClientSide, volumeOf(p, b.frames.cursor.Messages()-before.Messages()))
 	}
 	if state == passClosing && b.frames.state == passCloseSent {
 		b.startCloseClock()
@@ -102,14 +107,22 @@ func volumeOf(p []byte, messages uint32) session.Volume {
 // that sent the first Close frame is recorded as the cause, and a FIN without a Close frame is an error.
 func (b *bridge) sideEnded(side session.Party, err error) {
 	b.forwardEnd(side, err)
+	b.firstClose.Disconnected()
 	switch {
 	case b.frames.state == passOpaque:
-	case b.frames.cursor.SawClose():
-		side, err = session.Backend, nil
+	case b.frames.cursor.SawClose(): // The sender of the first Close frame is on record, if it is known.
+		side, err = session.Unknown, nil
 	case err == nil:
 		err = io.ErrUnexpectedEOF
 	}
 	b.entry.EndedBy(side, err)
+}
+
+// recordCloseStatus adds the close code and reason of a WebSocket to the record of its end.
+func (b *bridge) recordCloseStatus() {
+	if b.frames.state != passOpaque {
+		b.entry.NoteForwardedClose(b.firstClose.Status())
+	}
 }
 
 // closeWebSocket starts the closing handshake. It reports false if the bridge carries no WebSocket.
@@ -119,6 +132,7 @@ func (b *bridge) closeWebSocket(code wsproto.Code, reason string) bool {
 		return false
 	}
 	if !wasClosing {
+		b.firstClose.Sent(code, reason)
 		b.startCloseClock()
 	}
 	b.entry.Ends(session.ByServer)

@@ -11,13 +11,13 @@ import (
 // reaches the server like any other frame, and tells it the close code.
 type passthrough struct {
 	cursor      wsproto.Cursor
-	closeFrame  []byte   // closeFrame is the Close frame to send at the next frame boundary.
-	signals     *Signals // signals is nil unless the client uses one of kzfast's libraries.
-	state       passState
+	closeFrame  []byte              // closeFrame is the Close frame to send at the next frame boundary.
+	signals     *Signals            // signals is nil unless the client uses one of kzfast's libraries.
 	clock       *session.CloseClock // clock times the closing handshake. It is nil until that handshake starts.
-	isCutOff    bool                // The client's access has been revoked, so its input is discarded.
-	pingPending bool                // A Ping has to be sent at the next frame boundary.
-	reportsEnd  bool                // How the backend ends the WebSocket has yet to be reported.
+	state       passState
+	isCutOff    bool // The client's access has been revoked, so its input is discarded.
+	pingPending bool // A Ping has to be sent at the next frame boundary.
+	reportsEnd  bool // How the backend ends the WebSocket has yet to be reported.
 	// ticket is used to report that to balancers. It is 0 if the service has none.
 	ticket outcomes.Ticket
 }

@@ -208,6 +208,7 @@ func (y *relay) remove() {
 	if y.clientEnd.t == nil && y.serverEnd.t == nil {
 		y.expiry.disarm()
 		y.stopWatching()
+		y.recordCloseStatus()
 		y.w.Over(y, wsproto.CodeNormal)
 		y.w.Remove(y)
 	}

@@ -133,6 +133,7 @@ func (k *RelaySnapshot) restoreSession(w *Worker, about *session.Snapshot, r *Ro
 	if _, known := y.clientFrames.Restore(k.ClientFrames); !known {
 		y.clientFrames = nil
 	}
+	y.restoreFirstClose()
 	y.frames.signals = k.Signals
 	if k.Signals != nil {
 		w.SetMoveToken(y, k.Signals.Mover)
@@ -155,6 +156,30 @@ func (k *RelaySnapshot) restoreSession(w *Worker, about *session.Snapshot, r *Ro
 	} else if k.Life > 0 {
 		y.expiry = accessDeadline{at: time.Now().Add(k.Life), code: cmp.Or(k.EndCode, wsproto.CodeNormal), reason: k.EndReason}
 		y.expiry.arm(y, &y.Entry, 0)
+	}
+}
+
+// restoreFirstClose records what the restored frame positions reveal about a closing handshake that began in the old
+// process. The snapshot has neither the content of the Close frames nor their order.
+func (b *bridge) restoreFirstClose() {
+	var senders []session.Party
+	if b.hasClientClosed() {
+		senders = append(senders, session.Client)
+	}
+	if b.frames.cursor.SawClose() {
+		senders = append(senders, session.Backend)
+	}
+	if b.frames.closing() {
+		senders = append(senders, session.Gateway)
+	}
+	if len(senders) > 0 || b.clientFrames == nil {
+		b.firstClose.Missed()
+	}
+	switch {
+	case len(senders) == 1 && b.clientFrames != nil:
+		b.entry.EndedBy(senders[0], nil)
+	case len(senders) > 0:
+		b.entry.EndedBy(session.Unknown, nil)
 	}
 }
 

@@ -45,8 +45,8 @@ func TestClosedSessionsSayWhoEndedThemAndHow(t *testing.T) {
 		{"FIN", "/echo", func(*net.TCPConn) {}, "client", "lost", 1006},
 		{"reset", "/echo", func(c *net.TCPConn) { _ = c.SetLinger(0) }, "client", "lost", 1006},
 		{"unmasked frame", "/echo", frame(wsproto.AppendFrame(nil, wsproto.OpText, []byte("x"))), "client", "protocol", 1002},
-		{"Close frame through http.proxy", "/page/", goodbye, "client", "closed", 0},
-		{"FIN through http.proxy", "/page/", func(*net.TCPConn) {}, "client", "lost", 0},
+		{"Close frame through http.proxy", "/page/", goodbye, "client", "closed", 4001},
+		{"FIN through http.proxy", "/page/", func(*net.TCPConn) {}, "client", "lost", 1006},
 		{"no backend", "/down", func(c *net.TCPConn) { _, _ = c.Read(make([]byte, 64)) }, "backend", "unreachable", 1013},
 		{"TCP backend ends", "", frame([]byte("x")), "backend", "lost", 0},
 	} {

@@ -19,6 +19,7 @@ const (
 	Gateway Party = iota + 1
 	Client
 	Backend // For a relayed session, the backend is the other cluster member.
+	Unknown // A Close frame has passed, but not in a way that shows who sent the first.
 )
 
 // An Ending records who has ended a session, and why. It has more detail than an [End], which only selects a counter.
@@ -30,6 +31,8 @@ type Ending struct {
 	Err    error        // Err is nil after an orderly close.
 
 	Incomplete bool // Messages that the gateway had accepted were discarded, or may not have arrived.
+	// IsForwarded is set for a WebSocket whose frames were forwarded without being decoded. Its Code is 0 if it is unknown.
+	IsForwarded bool
 }
 
 // An UnreachedError is the Err of an [Ending] whose client got no connection to a backend.
@@ -46,6 +49,14 @@ type Closed struct {
 	About
 	Service string
 	At      time.Time
+	Backend netip.AddrPort // Backend is the last backend that was chosen for the session, or zero.
+}
+
+// A BackendHolder is a result of [Session].Served that connects its client to a backend.
+type BackendHolder interface {
+	// BackendAddr returns the address of the last backend that was chosen, even after its connection has ended. It
+	// returns the zero value if none was chosen.
+	BackendAddr() netip.AddrPort
 }
 
 // maxClosed is the number of closed sessions that a worker remembers.
@@ -85,8 +96,22 @@ func (e *Entry) Note(n Ending) {
 	if known.By == 0 && known.Err == nil {
 		known.By, known.Why, known.Err = n.By, n.Why, n.Err
 	}
-	known.Code, known.Reason = cmp.Or(known.Code, n.Code), cmp.Or(known.Reason, n.Reason)
+	if known.Code == 0 { // A later Close frame must not lend its reason to a first one that had none.
+		known.Code, known.Reason = n.Code, cmp.Or(known.Reason, n.Reason)
+	}
 	l.pending[e] = known
+}
+
+// NoteForwardedClose records the first Close frame of a WebSocket that was not decoded, in place of any status that was
+// noted earlier. code is 0 if it is unknown.
+func (e *Entry) NoteForwardedClose(code wsproto.Code, reason string) {
+	if e.index < 0 || e.IsReported() {
+		return
+	}
+	pending := e.Worker().endings.pending
+	known := pending[e]
+	known.Code, known.Reason, known.IsForwarded = code, reason, true
+	pending[e] = known
 }
 
 // MarkIncomplete records that the session ends with undelivered messages. A session is counted only once.
@@ -158,7 +183,10 @@ func (w *Worker) RecordEnd(c Session, code wsproto.Code) About {
 	closed := w.endings.add()
 	describeEnd(w, c, code, &closed.About)
 	a := closed.About
-	closed.Route, closed.Service, closed.At = nil, route.Name, w.Loop.Now()
+	closed.Route, closed.Service, closed.At, closed.Backend = nil, route.Name, w.Loop.Now(), netip.AddrPort{}
+	if h, ok := c.Served().(BackendHolder); ok {
+		closed.Backend = h.BackendAddr()
+	}
 	return a
 }
 
@@ -172,7 +200,10 @@ func describeEnd(w *Worker, c Session, code wsproto.Code, a *About) {
 	}
 	a.Ending = w.endings.pending[e]
 	n := &a.Ending
-	n.Why, n.Code, n.Incomplete = cmp.Or(n.Why, e.end), cmp.Or(n.Code, code), e.IsIncomplete()
+	n.Why, n.Incomplete = cmp.Or(n.Why, e.end), e.IsIncomplete()
+	if !n.IsForwarded {
+		n.Code = cmp.Or(n.Code, code)
+	}
 	switch {
 	case n.By != 0:
 	case n.Why == ByClient, n.Why == ByFault:

@@ -9,6 +9,7 @@ import (
 	"net/url"
 	"reflect"
 	"strings"
+	"unicode"
 )
 
 // A table is an answer that has rows.
@@ -67,7 +68,7 @@ func columnsOf(t reflect.Type) (columns []int, names []string) {
 }
 
 // cell is a value as a spreadsheet takes it. Text that clients choose must not become a
-// formula there.
+// formula there, or an escape sequence in a terminal.
 func cell(v reflect.Value) string {
 	text := ""
 	switch x := v.Interface().(type) {
@@ -87,8 +88,17 @@ func cell(v reflect.Value) string {
 		b, _ := json.Marshal(x)
 		return string(b)
 	}
+	text = strings.Map(withoutControl, text)
 	if text != "" && strings.ContainsRune("=+-@\t\r", rune(text[0])) {
 		return "'" + text
 	}
 	return text
+}
+
+// withoutControl replaces a control character, except for tabs and line feeds, which a cell can hold.
+func withoutControl(r rune) rune {
+	if unicode.IsControl(r) && r != '\t' && r != '\n' {
+		return unicode.ReplacementChar
+	}
+	return r
 }

@@ -25,6 +25,7 @@ type Session struct {
 	Closing     bool           `json:"closing,omitempty"`
 	Fenced      bool           `json:"-"`                    // no input from the client reaches the service any more
 	AbsentSince time.Time      `json:"absentSince,omitzero"` // when a resumable session lost its client; zero while it has one
+	Ended       *ClosedSession `json:"-"`                    // set only by [ClosedSession.Session], for filters
 }
 
 // From returns the client's address for display. If the client is another service of the same gateway, it returns the
@@ -60,17 +61,20 @@ type ClosedSession struct {
 	MessagesIn  uint64         `json:"messagesIn"`
 	MessagesOut uint64         `json:"messagesOut"`
 	Balanced    bool           `json:"balanced"`
-	ClosedBy    string         `json:"closedBy"`         // client, backend, gateway, member
-	Cause       string         `json:"cause"`            // closed, lost, protocol, unreachable, idle, drain, kicked, limit, slow, auth, error
-	Code        int            `json:"code,omitempty"`   // the close code, if this member decoded the WebSocket
-	Detail      string         `json:"detail,omitempty"` // an error, or the reason in a Close frame
+	ClosedBy    string         `json:"closedBy"`              // client, backend, gateway, member, unknown
+	Cause       string         `json:"cause"`                 // closed, lost, protocol, unreachable, idle, drain, kicked, limit, slow, auth, error
+	Code        int            `json:"code,omitempty"`        // the code of a WebSocket's first Close frame; 1006 if it had none
+	Detail      string         `json:"detail,omitempty"`      // an error, or the reason in a Close frame
+	Reason      string         `json:"reason,omitempty"`      // the reason in the first Close frame, which is a peer's text
+	Backend     string         `json:"backend,omitempty"`     // the last backend that was chosen: IP:port, or unix:PATH
+	CodeUnknown bool           `json:"codeUnknown,omitempty"` // the member could not read the first Close frame
 }
 
 // Session converts c to a [Session], so that filters can match it.
 func (c *ClosedSession) Session() Session {
 	return Session{
 		Member: c.Member, ID: c.ID, Service: c.Service, Type: c.Type, Transport: c.Transport, Client: c.Client, User: c.User, Opened: c.Opened,
-		BytesIn: c.BytesIn, BytesOut: c.BytesOut, MessagesIn: c.MessagesIn, MessagesOut: c.MessagesOut, Balanced: c.Balanced,
+		BytesIn: c.BytesIn, BytesOut: c.BytesOut, MessagesIn: c.MessagesIn, MessagesOut: c.MessagesOut, Balanced: c.Balanced, Ended: c,
 	}
 }
 

@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"fmt"
 	"net/netip"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -30,7 +31,7 @@ func (k *key) compare(other *key) int {
 }
 
 // A field is one of those that sessions are filtered and sorted by. Exactly one of the
-// functions is set.
+// functions is set, except that a text may also have an address, with which = and != compare networks.
 type field struct {
 	name    string
 	text    func(*api.Session) string
@@ -41,7 +42,10 @@ type field struct {
 	address func(*api.Session) netip.AddrPort
 }
 
-var fields = []field{
+// A fieldSet holds the fields of one kind of session.
+type fieldSet []field
+
+var fields = fieldSet{
 	{name: "member", text: func(s *api.Session) string { return s.Member }},
 	{name: "id", number: func(s *api.Session) uint64 { return uint64(s.ID) }},
 	{name: "service", text: func(s *api.Session) string { return s.Service }},
@@ -63,23 +67,46 @@ var fields = []field{
 	{name: "absent", span: func(s *api.Session) time.Time { return s.AbsentSince }},
 }
 
+// closedFields adds the fields that say how a session has ended.
+var closedFields = slices.Concat(fields, fieldSet{
+	{name: "closed", moment: func(s *api.Session) time.Time { return s.Ended.Closed }},
+	{name: "closedBy", text: func(s *api.Session) string { return s.Ended.ClosedBy }},
+	{name: "cause", text: func(s *api.Session) string { return s.Ended.Cause }},
+	{name: "code", number: func(s *api.Session) uint64 { return uint64(s.Ended.Code) }},
+	{name: "codeUnknown", flag: func(s *api.Session) bool { return s.Ended.CodeUnknown }},
+	{name: "reason", text: func(s *api.Session) string { return s.Ended.Reason }},
+	{name: "detail", text: func(s *api.Session) string { return s.Ended.Detail }},
+	{name: "backend", text: func(s *api.Session) string { return s.Ended.Backend }, address: backendAddress},
+})
+
+// backendAddress returns the backend of a closed session, or the zero value if it has none with an IP address.
+func backendAddress(s *api.Session) netip.AddrPort {
+	addr, _ := netip.ParseAddrPort(s.Ended.Backend)
+	return addr
+}
+
 // Fields are the names of what sessions are filtered and sorted by.
-func Fields() []string {
-	names := make([]string, len(fields))
-	for i := range fields {
-		names[i] = fields[i].name
+func Fields() []string { return fields.names() }
+
+// ClosedFields returns the names of the fields by which closed sessions are filtered.
+func ClosedFields() []string { return closedFields.names() }
+
+func (set fieldSet) names() []string {
+	names := make([]string, len(set))
+	for i := range set {
+		names[i] = set[i].name
 	}
 	return names
 }
 
-// fieldNamed finds a field, or says which there are.
-func fieldNamed(name string) (*field, error) {
-	for i := range fields {
-		if fields[i].name == name {
-			return &fields[i], nil
+// named finds a field, or says which there are.
+func (set fieldSet) named(name string) (*field, error) {
+	for i := range set {
+		if set[i].name == name {
+			return &set[i], nil
 		}
 	}
-	return nil, fmt.Errorf("there is no field %q; fields are %s", name, strings.Join(Fields(), ", "))
+	return nil, fmt.Errorf("there is no field %q; fields are %s", name, strings.Join(set.names(), ", "))
 }
 
 // isSet tells whether a session has a value in f.

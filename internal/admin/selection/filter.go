@@ -31,13 +31,21 @@ type Filters struct {
 }
 
 // Parse reads conditions as clients of the API write them. now is what ages are counted from.
-func Parse(texts []string, now time.Time) (Filters, error) {
+func Parse(texts []string, now time.Time) (Filters, error) { return fields.parse(texts, now) }
+
+// ParseClosed is like [Parse], with the further fields of closed sessions. The filters match only results of
+// [api.ClosedSession.Session].
+func ParseClosed(texts []string, now time.Time) (Filters, error) {
+	return closedFields.parse(texts, now)
+}
+
+func (set fieldSet) parse(texts []string, now time.Time) (Filters, error) {
 	if len(texts) > maxFilters {
 		return Filters{}, &api.Problem{Status: http.StatusBadRequest, Title: fmt.Sprintf("more than %d filters", maxFilters)}
 	}
 	all := Filters{texts: texts}
 	for _, text := range texts {
-		f, err := parseFilter(text, now)
+		f, err := set.parseFilter(text, now)
 		if err != nil {
 			return Filters{}, &api.Problem{Status: http.StatusBadRequest, Title: fmt.Sprintf("filter %.100q", text), Detail: err.Error()}
 		}
@@ -64,12 +72,12 @@ func (f *Filters) ByClient() bool {
 
 // parseFilter reads one condition: field=value with any of [comparisons], field? for one
 // that is set, !field for one that is not.
-func parseFilter(text string, now time.Time) (filter, error) {
+func (set fieldSet) parseFilter(text string, now time.Time) (filter, error) {
 	if len(text) > maxFilterBytes {
 		return nil, fmt.Errorf("longer than %d bytes", maxFilterBytes)
 	}
 	if name, not := strings.CutPrefix(text, "!"); not {
-		f, err := fieldNamed(name)
+		f, err := set.named(name)
 		if err != nil {
 			return nil, err
 		}
@@ -79,7 +87,7 @@ func parseFilter(text string, now time.Time) (filter, error) {
 	if end < 0 {
 		end = len(text)
 	}
-	f, err := fieldNamed(text[:end])
+	f, err := set.named(text[:end])
 	if err != nil {
 		return nil, err
 	}
@@ -106,7 +114,8 @@ func (f *field) compare(op, value string, now time.Time) (filter, error) {
 	case "$=":
 		return func(s *api.Session) bool { return strings.HasSuffix(f.words(s), value) }, nil
 	}
-	if f.address != nil && (op == "=" || op == "!=") {
+	isSocketName := f.text != nil && (strings.HasPrefix(value, "unix:") || strings.HasPrefix(value, "pipe:"))
+	if f.address != nil && !isSocketName && (op == "=" || op == "!=") {
 		return f.within(value, op == "=")
 	}
 	want, err := f.parse(value, now)

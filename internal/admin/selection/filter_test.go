@@ -26,7 +26,7 @@ func TestFilters(t *testing.T) {
 		"client=192.0.2.9": true, "client=192.0.2.9:4000": true, "client=192.0.2.9:1": false, "client=192.0.2.0/24": true, "client!=192.0.2.0/24": false,
 		"client^=192.": true, "client>192.0.2.8": true, "user=": false, "member~10.0.0.1": true,
 	} {
-		f, err := parseFilter(text, noon)
+		f, err := fields.parseFilter(text, noon)
 		if err != nil {
 			t.Errorf("%s: %v", text, err)
 		} else if got := f(&someone); got != want {
@@ -40,7 +40,7 @@ func TestFilterFaults(t *testing.T) {
 		"usr=joe": "fields are member, id, service", "": "fields are", "user": "user?", "age>5": "10m", "bytesIn>x": "10k", "bytesIn>-1": "number",
 		"bytesIn=NaN": "number", "client=joe": "10.1.0.0/16", "balanced=maybe": "true or false", "opened>now": "2026", "!usr": "fields are", "user%5": "operator",
 	} {
-		if _, err := parseFilter(text, noon); err == nil || !strings.Contains(err.Error(), names) {
+		if _, err := fields.parseFilter(text, noon); err == nil || !strings.Contains(err.Error(), names) {
 			t.Errorf("%q: %v; want %q in it", text, err, names)
 		}
 	}
@@ -51,7 +51,7 @@ func FuzzFilter(f *testing.F) {
 		f.Add(seed)
 	}
 	f.Fuzz(func(t *testing.T, text string) {
-		filter, err := parseFilter(text, noon)
+		filter, err := fields.parseFilter(text, noon)
 		if err != nil {
 			return
 		}

@@ -55,7 +55,7 @@ func New(v url.Values, now time.Time) (*Selection, error) {
 	}
 	s := &Selection{Filters: filters, sort: cmp.Or(v.Get("sort"), "-opened")}
 	name, down := strings.CutPrefix(s.sort, "-")
-	if s.by, err = fieldNamed(name); err != nil {
+	if s.by, err = fields.named(name); err != nil {
 		return nil, &api.Problem{Status: http.StatusBadRequest, Title: fmt.Sprintf("sort %.100q", s.sort), Detail: err.Error()}
 	}
 	s.down = down != s.by.backwards()

@@ -7,6 +7,11 @@ import (
 	"github.com/kzfast/kzfast/internal/admin/api"
 )
 
+const aboutClosedFilters = `With --closed, there are also closed (the time), closedBy, cause, code, codeUnknown,
+reason, detail and backend:
+
+  --closed closedBy=backend code=4008 backend=10.0.0.7 'reason~quota'`
+
 // listClosed prints the latest closed sessions that match the filters.
 func (t *talk) listClosed(filters []string, limit int, csv bool) error {
 	l, err := get[api.List[api.ClosedSession]](t.gateway, "sessions/closed", url.Values{"filter": filters})
@@ -27,7 +32,8 @@ func (t *talk) listClosed(filters []string, limit int, csv bool) error {
 }
 
 func closedTable(sessions []api.ClosedSession) *table {
-	l := &table{titles: []string{"CLOSED", ">ID", "MEMBER", "SERVICE", "VIA", "CLIENT", "USER", ">LASTED", "BY", ">CODE", "WHY"}}
+	// Scripts read the other columns, so BACKEND is the last.
+	l := &table{titles: []string{"CLOSED", ">ID", "MEMBER", "SERVICE", "VIA", "CLIENT", "USER", ">LASTED", "BY", ">CODE", "WHY", "BACKEND"}}
 	for _, c := range sessions {
 		client, code := "-", "-"
 		if s := c.Session(); s.Client.IsValid() {
@@ -35,9 +41,20 @@ func closedTable(sessions []api.ClosedSession) *table {
 		}
 		if c.Code != 0 {
 			code = fmt.Sprint(c.Code)
+		} else if c.CodeUnknown {
+			code = "unknown"
 		}
 		l.add(clock(c.Closed), fmt.Sprint(c.ID), c.Member, c.Service, c.Transport, client, or(c.User), span(c.Closed.Sub(c.Opened)),
-			c.ClosedBy, code, c.Cause+prefixed(": ", c.Detail))
+			c.ClosedBy, code, whyClosed(&c), or(c.Backend))
 	}
 	return l
+}
+
+// whyClosed returns the cause with its detail. If the detail is an error, the reason in the Close frame follows it.
+func whyClosed(c *api.ClosedSession) string {
+	why := c.Cause + prefixed(": ", c.Detail)
+	if c.Reason != c.Detail {
+		why += prefixed("; reason: ", c.Reason)
+	}
+	return why
 }

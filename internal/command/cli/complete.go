@@ -49,13 +49,18 @@ func (a *asking) completion(values func(g *gateway) []string) cobra.CompletionFu
 // filters has those of a command line as the API wants them, with members by their ids.
 // Misspelt fields are found here, where the remedy is known.
 func (g *gateway) filters(typed []string) ([]string, error) {
+	return g.filtersOf(selection.Fields(), typed)
+}
+
+// filtersOf is like filters, for sessions that have the given fields.
+func (g *gateway) filtersOf(fields, typed []string) ([]string, error) {
 	list := slices.Clone(typed)
 	for i, f := range list {
 		name := strings.TrimPrefix(f, "!")
 		if end := strings.IndexAny(name, "=!<>~^$?"); end >= 0 {
 			name = name[:end]
 		}
-		if err := checkField(name); err != nil {
+		if err := checkFieldIn(fields, name); err != nil {
 			return nil, fail(Usage, "filter %q: %v", f, err)
 		}
 		if member, ok := strings.CutPrefix(f, "member="); ok {
@@ -69,10 +74,14 @@ func (g *gateway) filters(typed []string) ([]string, error) {
 	return list, nil
 }
 
-func checkField(name string) error {
-	fields := selection.Fields()
+func checkField(name string) error { return checkFieldIn(selection.Fields(), name) }
+
+func checkFieldIn(fields []string, name string) error {
 	if slices.Contains(fields, name) {
 		return nil
+	}
+	if slices.Contains(selection.ClosedFields(), name) {
+		return fail(Usage, "only closed sessions have the field %q; use it as a filter of 'kzfast sessions --closed'", name)
 	}
 	if near := Nearest(name, fields); near != "" {
 		return fail(Usage, "no field %q; did you mean %s?", name, near)

@@ -38,10 +38,14 @@ func newSessions(o Options) *cobra.Command {
 	c := command(o, &cobra.Command{
 		Use:   "sessions [FILTER...]",
 		Short: "List open sessions of all members",
-		Long:  "List open sessions of all members, or with --closed the latest that have ended,\nwith who closed them and why.\n\n" + aboutFilters,
+		Long:  "List open sessions of all members, or with --closed the latest that have ended,\nwith who closed them and why.\n\n" + aboutFilters + "\n\n" + aboutClosedFilters,
 	}, func(t *talk, filters []string) error {
 		order = strings.Replace(order, "--", "-", 1) // as main rewrites it
-		filters, err := t.filters(filters)
+		fields := selection.Fields()
+		if closed {
+			fields = selection.ClosedFields()
+		}
+		filters, err := t.filtersOf(fields, filters)
 		if err != nil {
 			return err
 		}

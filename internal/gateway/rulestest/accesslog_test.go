@@ -6,8 +6,9 @@ import (
 	"strings"
 )
 
-// wantAccessFields checks the host and the backend in the line of the access log that contains marker.
-func (c *cell) wantAccessFields(marker string) {
+// wantAccessFields checks the host and the backend in the line of the access log that contains marker. listed is the
+// backend in the list of closed sessions.
+func (c *cell) wantAccessFields(marker, listed string) {
 	c.t.Helper()
 	hasBackend := c.service.kind == "proxy" || c.service.kind == "http.proxy"
 	wantError := ""
@@ -26,6 +27,9 @@ func (c *cell) wantAccessFields(marker string) {
 		hasHost := c.carrier != tcpStream && c.carrier != udpFlow
 		if err != nil || (got.Host != "") != hasHost || got.Backend.IsValid() != hasBackend || got.BackendError != wantError {
 			c.t.Errorf("want host: %v, backend: %v; got %v in %s", hasHost, hasBackend, err, line)
+		}
+		if hasBackend && listed != got.Backend.String() || !hasBackend && listed != "" {
+			c.t.Errorf("the closed session has the backend %q, and the access log has %s", listed, line)
 		}
 		return
 	}

@@ -68,5 +68,5 @@ func (c *cell) wantListed(cl *client, by string, causes ...string) {
 	}
 	fields := fmt.Sprintf(`"closedBy":%q,"cause":%q`, by, got.Cause)
 	await(c.t, "the access log has "+fields, func() bool { return strings.Contains(m.accessLog.String(), fields) })
-	c.wantAccessFields(fields)
+	c.wantAccessFields(fields, got.Backend)
 }

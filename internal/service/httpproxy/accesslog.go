@@ -1,6 +1,21 @@
 package httpproxy
 
-import "github.com/kzfast/kzfast/internal/upstream"
+import (
+	"net/netip"
+
+	"github.com/kzfast/kzfast/internal/upstream"
+)
+
+// BackendAddr implements [session.BackendHolder].
+func (c requestHandler) BackendAddr() netip.AddrPort {
+	if c.redirect != nil && len(c.redirect.addrs) > 0 {
+		return c.redirect.addrs[0]
+	}
+	return c.lease.LogEntry(0, nil).Addr
+}
+
+// BackendAddr implements [session.BackendHolder].
+func (t *upgradeClaim) BackendAddr() netip.AddrPort { return t.lease.LogEntry(0, nil).Addr }
 
 // logAttempt records the backend and its response time in the request's access log entry. err is nil unless the attempt
 // failed.
@@ -9,9 +24,7 @@ func (c *connection) logAttempt(err error) {
 		return
 	}
 	u := c.lease.LogEntry(c.w.Loop.Now().Sub(c.req.at), err)
-	if c.redirect != nil && len(c.redirect.addrs) > 0 {
-		u.Addr = c.redirect.addrs[0]
-	}
+	u.Addr = requestHandler{c}.BackendAddr()
 	c.w.LogBackend(c.requester, u)
 }
 

@@ -289,7 +289,7 @@ func (p *pair) PromiseSlot() bool { return p.lease.PromiseSlot() }
 
 // countSend counts a failed handshake on ch if the backend's application may have seen it. A connection that was
 // dropped by a full listen queue does not count.
-func (p *pair) countSend(ch session.Dialed) {
+func countSend(p *pair, ch session.Dialed) {
 	if p.state == stateDialing && ch.WasReached() && !upstream.IsDropped(causeOf(ch)) {
 		p.sends = min(p.sends+1, 2)
 	}
@@ -301,6 +301,9 @@ func (p *pair) mayResend() bool {
 	isHandedOver := p.handover != nil && p.handover.moved
 	return isHandedOver || p.sends <= 1
 }
+
+// BackendAddr implements [session.BackendHolder].
+func (p *pair) BackendAddr() netip.AddrPort { return p.lease.LogEntry(0, nil).Addr }
 
 // logAttempt records the finished dial in the access log. err is nil unless the dial failed.
 func (p *pair) logAttempt(err error) { p.logBackend(p.lease.LogEntry(clock()-p.began, err)) }

@@ -266,7 +266,7 @@ func (p *pair) backendClosed(code wsproto.Code, reason []byte) {
 	backend, cause := p.backend, p.backend.Cause()
 	p.end.byteStream().judgeEarlyFIN(false)
 	p.backend = nil
-	p.countSend(backend)
+	countSend(p, backend)
 	p.recordEnd(code, cause)
 	isHandedOver := p.isConnected() && p.tryHandover(code, reason, cause)
 	switch {

@@ -220,8 +220,8 @@ func (s *Conn) onClose(payload []byte) {
 	}
 	forwarder := s.forwarder()
 	s.Ends(session.ByClient)
-	if len(reason) > 0 && !s.hasBegunClosing() {
-		s.Note(session.Ending{Reason: string(reason)})
+	if (len(reason) > 0 || forwarder != nil) && !s.hasBegunClosing() { // A forwarder may answer with another code.
+		s.Note(session.Ending{Code: code, Reason: string(reason)})
 	}
 	if forwarder == nil && !s.hasBegunClosing() && !s.out.inFrame { // Fast path: the most common case allocates nothing.
 		s.flushControl()

@@ -50,6 +50,7 @@ func (l AccessLog) Request(s *front.AccessRecord) {
 	addNames(r, s.Host, s.Referrer)
 	addBackend(r, &s.Backend)
 	addRequestID(r, s.RequestID)
+	addCloseStatus(r, &s.Ending, session.Requests)
 	r.End()
 }
 
@@ -74,6 +75,7 @@ func (l AccessLog) session(a session.About, why session.End, code wsproto.Code) 
 	addNames(r, []byte(a.Access.Host), []byte(a.Access.Referrer))
 	addBackend(r, &a.Access.Backend)
 	addRequestID(r, a.Access.RequestID)
+	addCloseStatus(r, &a.Ending, a.Carrier)
 	r.End()
 }
 
@@ -84,6 +86,21 @@ func addEnding(r logs.Record, e *session.Ending, by session.Carrier) {
 	}
 	if e.Incomplete {
 		r.String("delivery", "incomplete")
+	}
+}
+
+// addCloseStatus adds the first Close frame of a WebSocket. An unknown code has a field of its own, so that closeCode is
+// always a number.
+func addCloseStatus(r logs.Record, e *session.Ending, by session.Carrier) {
+	switch {
+	case !HasCloseStatus(e, by):
+	case e.Code == 0:
+		r.String("closeStatus", "unknown")
+	default:
+		r.Int("closeCode", int(e.Code))
+		if e.Reason != "" {
+			r.String("closeReason", e.Reason)
+		}
 	}
 }
 

@@ -9,17 +9,26 @@ import (
 	"github.com/kzfast/kzfast/wsproto"
 )
 
-// ClosedBy returns who ended a session: "client", "backend", "gateway", or "member" for the other end of a relay.
+// ClosedBy returns who ended a session: "client", "backend", "gateway", "member" for the other end of a relay, or
+// "unknown".
 func ClosedBy(e *session.Ending, by session.Carrier) string {
 	switch {
 	case e.By == session.Client:
 		return "client"
+	case e.By == session.Unknown:
+		return "unknown"
 	case e.By != session.Backend:
 		return "gateway"
 	case by == session.Relays:
 		return "member"
 	}
 	return "backend"
+}
+
+// HasCloseStatus reports whether the session was a WebSocket, and so has a close code and a reason. Its code is 0 if
+// that is unknown.
+func HasCloseStatus(e *session.Ending, by session.Carrier) bool {
+	return by == session.WebSockets || e.IsForwarded
 }
 
 // gatewayCauses maps each reason for which the gateway ends a session to its [Cause].

@@ -58,8 +58,11 @@ func (t *Traffic) closedRow(c *session.Closed, serviceType string) api.ClosedSes
 		Opened: c.Opened, Closed: c.At, BytesIn: c.In.Bytes, BytesOut: c.Out.Bytes, MessagesIn: c.In.Messages, MessagesOut: c.Out.Messages,
 		Balanced: c.Balanced, ClosedBy: report.ClosedBy(&c.Ending, c.Carrier), Cause: report.Cause(&c.Ending), Detail: report.Detail(&c.Ending),
 	}
-	if c.Carrier == session.WebSockets {
-		row.Code = int(c.Ending.Code)
+	if e := &c.Ending; report.HasCloseStatus(e, c.Carrier) {
+		row.Code, row.Reason, row.CodeUnknown = int(e.Code), e.Reason, e.Code == 0
+	}
+	if c.Backend.IsValid() {
+		row.Backend = report.Address(c.Backend)
 	}
 	return row
 }
