@@ -28,14 +28,14 @@ func closePayload(code uint16, reason string) []byte {
 
 // closesOnRequest is a backend that answers a message with a Close frame of 4008, and a Close frame with 1000.
 func closesOnRequest(_ *http.Request, c *harness.WSConn) {
-	op, _, err := c.AnyFrame()
+	first, _, err := c.RawFrame()
 	switch {
 	case err != nil:
-	case op == harness.OpClose:
+	case first == 0x88:
 		c.Reply(0x88, closePayload(1000, "an answer"))
 	default:
 		c.Reply(0x88, closePayload(4008, hostileReason))
-		_, _, _ = c.AnyFrame()
+		_, _, _ = c.RawFrame()
 	}
 }
 

@@ -21,7 +21,11 @@ import { Overview } from './pages/overview.js';
 import { Refusals } from './pages/refusals.js';
 import { Services } from './pages/services.js';
 import { Sessions } from './pages/sessions.js';
+import { ClosedSessions } from './pages/closed.js';
 import { Tunnels } from './pages/tunnels.js';
+
+/** @param {{route: {name: string}}} props */
+const SessionLists = ({ route }) => html`<${route.name === 'closed' ? ClosedSessions : Sessions} route=${route} />`;
 
 // address, name, shortcut behind g, component, picture on a grid of 24
 const PAGES = [
@@ -30,7 +34,7 @@ const PAGES = [
   ['balancer', 'Balancer', 'b', Balancer, 'M4 12h6M10 12c5 0 4-6 10-6M10 12c5 0 4 6 10 6M17 3l3 3-3 3M17 15l3 3-3 3'],
   ['services', 'Services', 's', Services, 'M12 3l8 4.5v9L12 21l-8-4.5v-9zM4 7.5l8 4.5 8-4.5M12 12v9'],
   ['tunnels', 'Tunnels', 'n', Tunnels, 'M3 20v-8a9 9 0 0 1 18 0v8zM8 20v-7a4 4 0 0 1 8 0v7'],
-  ['sessions', 'Sessions', 'c', Sessions, 'M9 11a3.5 3.5 0 1 0 0-7 3.5 3.5 0 0 0 0 7zM2.5 20c0-3.6 2.9-6 6.5-6s6.5 2.4 6.5 6M16 4.5a3.5 3.5 0 0 1 0 6M18 14.5c2 .8 3.5 2.7 3.5 5.5'],
+  ['sessions', 'Sessions', 'c', SessionLists, 'M9 11a3.5 3.5 0 1 0 0-7 3.5 3.5 0 0 0 0 7zM2.5 20c0-3.6 2.9-6 6.5-6s6.5 2.4 6.5 6M16 4.5a3.5 3.5 0 0 1 0 6M18 14.5c2 .8 3.5 2.7 3.5 5.5'],
   ['configuration', 'Configuration', 'f', Configuration, 'M4 7h9M17 7h3M15 5v4M4 17h3M11 17h9M9 15v4M4 12h16'],
   ['certificates', 'Certificates', 'k', Certificates, 'M12 3l8 3v6c0 4.5-3.3 7.8-8 9-4.7-1.2-8-4.5-8-9V6zM8.5 12l2.5 2.5 4.5-5'],
   ['events', 'Events', 'e', Events, 'M6 16V10a6 6 0 0 1 12 0v6l2 2H4zM10 21h4'],

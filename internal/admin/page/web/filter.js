@@ -24,12 +24,26 @@ export const FIELDS = {
   id: { name: 'ID', ops: NUMBER },
 };
 
+const { idle, absent, closing, age, ...recorded } = FIELDS; // The four describe only an open session.
+
+/** @type {Record<string, {name: string, ops: string[], hint?: string, values?: Record<string, string>}>} */
+export const CLOSED_FIELDS = {
+  ...recorded,
+  closedBy: { name: 'Closed by', ops: ['=', '!='], values: { client: 'client', backend: 'backend', gateway: 'gateway', member: 'other member', unknown: 'unknown' } },
+  code: { name: 'Code', ops: ['=', '!=', '>=', '<='], hint: '1006 or 4008' },
+  codeUnknown: { name: 'Code is unknown', ops: FLAG },
+  reason: { name: 'Reason', ops: TEXT },
+  cause: { name: 'Cause', ops: ['=', '!='], hint: 'lost, idle or kicked' },
+  backend: { name: 'Backend', ops: ['=', '!=', '~'], hint: '10.1.2.3 or 10.1.2.3:8080' },
+};
+const ALL_FIELDS = { ...FIELDS, ...CLOSED_FIELDS };
+
 const WORDS = {
   '=': 'is', '!=': 'is not', '~': 'contains', '!~': 'does not contain', '^=': 'starts with', '$=': 'ends with',
   '>': 'more than', '>=': 'at least', '<': 'less than', '<=': 'at most', '?': 'is set', '!': 'is not set',
 };
 
-export const wordOf = (op, field) => (FIELDS[field]?.ops === FLAG ? { '?': 'yes', '!': 'no' }[op] : WORDS[op]);
+export const wordOf = (op, field) => (ALL_FIELDS[field]?.ops === FLAG ? { '?': 'yes', '!': 'no' }[op] : WORDS[op]);
 export const needsValue = (op) => op !== '?' && op !== '!';
 
 export const write = ({ field, op, value }) => (op === '!' ? `!${field}` : op === '?' ? `${field}?` : field + op + value);
@@ -46,7 +60,7 @@ export function read(text) {
 export function say(text, member = (id) => id) {
   const c = read(text);
   if (!c) return text;
-  const f = FIELDS[c.field];
+  const f = ALL_FIELDS[c.field];
   const value = c.field === 'member' ? member(c.value) : f?.values?.[c.value] ?? c.value;
   return `${f?.name ?? c.field} ${wordOf(c.op, c.field) ?? c.op}${needsValue(c.op) ? ` ${value || 'empty'}` : ''}`;
 }

@@ -5,7 +5,7 @@ import { Ago, Answer, Card, Empty, Head, Member, Table } from '../parts.js';
 import { confirmAction } from '../action.js';
 import { download, path, useAnswer } from '../api.js';
 import { act } from '../dialog.js';
-import { FIELDS, needsValue, read, say, wordOf, write } from '../filter.js';
+import { CLOSED_FIELDS, FIELDS, needsValue, read, say, wordOf, write } from '../filter.js';
 import { bytes, clock, count, list, many } from '../format.js';
 import { live, mayChange, memberOf, nameOf } from '../live.js';
 import { go, to } from '../route.js';
@@ -45,6 +45,7 @@ export function Sessions({ route }) {
 
   return html`
     <${Head} title="Sessions" note=${answer.data ? html`<span data-test="matched">${filters.length ? `${count(answer.data.matched)} of ${many(answer.data.total, 'session')} match` : many(answer.data.total, 'open session')}</span> · as of ${clock(answer.at)}` : ' '}>
+      <button type="button" class="quiet" data-test="closed" onClick=${() => go(to(['sessions', 'closed'], { filter: filters.filter((f) => read(f)?.field in CLOSED_FIELDS) }))}>Recently closed</button>
       <button type="button" class="quiet" data-test="csv" onClick=${() => act(() => download(path('sessions', { filter: filters, sort, limit: 1000 }), 'sessions.csv'))} title="The first 1,000 in this order, for a spreadsheet">Save as CSV</button>
       <button type="button" class="quiet" data-test="refresh" onClick=${answer.reload}>Refresh</button>
       ${change && answer.data?.matched > 0 && html`<button type="button" class="quiet risky" data-test="close-all" onClick=${() => closeMatching(filters, answer.reload)}>Close ${filters.length ? 'all that match' : 'all'}</button>`}
@@ -118,22 +119,26 @@ const closeMatching = (filter, reload) => confirmAction({
 
 // ---- filters
 
-function Filters({ filters, set }) {
+/**
+ * The form that adds a filter, and the filters in effect.
+ * @param {{filters: string[], set: (filters: string[]) => void, fields?: typeof FIELDS}} props
+ */
+export function Filters({ filters, set, fields = FIELDS }) {
   const [next, setNext] = useState({ field: 'user', op: '~', value: '' });
-  const field = FIELDS[next.field];
+  const field = fields[next.field];
   const add = (e) => {
     e.preventDefault();
     if (needsValue(next.op) && !next.value) return;
     set([...filters.filter((f) => f !== write(next)), write(next)]);
     setNext({ ...next, value: '' });
   };
-  const choose = (name) => setNext({ field: name, op: FIELDS[name].ops.includes(next.op) ? next.op : FIELDS[name].ops[0], value: firstValue(name) });
+  const choose = (name) => setNext({ field: name, op: fields[name].ops.includes(next.op) ? next.op : fields[name].ops[0], value: firstValue(fields, name) });
   const input = { 'aria-label': 'Value', value: next.value, onInput: (e) => setNext({ ...next, value: e.target.value }), 'data-test': 'filter-value' };
   const values = next.field === 'member' ? Object.fromEntries(live.cluster.members.map((m) => [m.id, nameOf(m)])) : field.values;
   return html`
     <form class="filters" onSubmit=${add} aria-label="Filter" data-test="filter">
       <select aria-label="Field" value=${next.field} data-test="filter-field" onChange=${(e) => choose(e.target.value)}>
-        ${Object.entries(FIELDS).map(([id, f]) => html`<option key=${id} value=${id}>${f.name}</option>`)}</select>
+        ${Object.entries(fields).map(([id, f]) => html`<option key=${id} value=${id}>${f.name}</option>`)}</select>
       <select aria-label="Condition" value=${next.op} data-test="filter-op" onChange=${(e) => setNext({ ...next, op: e.target.value })}>
         ${field.ops.map((op) => html`<option key=${op} value=${op}>${wordOf(op, next.field)}</option>`)}</select>
       ${needsValue(next.op) && (values
@@ -147,9 +152,9 @@ function Filters({ filters, set }) {
       <li class="bare"><button type="button" class="link" onClick=${() => set([])}>Remove all</button></li></ul>`}`;
 }
 
-function firstValue(name) {
+function firstValue(fields, name) {
   if (name === 'member') return live.cluster.members[0]?.id ?? '';
-  return Object.keys(FIELDS[name].values ?? { '': '' })[0];
+  return Object.keys(fields[name].values ?? { '': '' })[0];
 }
 
 /** The address of the sessions that a word may be about. */
