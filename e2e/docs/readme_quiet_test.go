@@ -23,7 +23,10 @@ type exampleHost struct {
 
 func startExample(t *testing.T, l *harness.Lab, host int, text string, members int) exampleHost {
 	t.Helper()
-	dir := harness.TestFolder(t)
+	dir, err := os.MkdirTemp(harness.Scratch, "host") // A folder with the test's name is too long for the admin socket.
+	if err != nil {
+		t.Fatal(err)
+	}
 	h := exampleHost{t, filepath.Join(dir, "member.xml"), l.Command(host, "/etc/hosts", "env", "XDG_RUNTIME_DIR="+dir, harness.Kzfast(t))}
 	if err := os.WriteFile(h.file, []byte(text), 0o600); err != nil {
 		t.Fatal(err)
@@ -31,7 +34,7 @@ func startExample(t *testing.T, l *harness.Lab, host int, text string, members i
 	for i := range members {
 		n := harness.Itoa(i + 1)
 		p := harness.Start(t, dir, "member-"+n, nil, slices.Concat(h.command, []string{"-config", h.file, "-D", "n=" + n})...)
-		p.WaitFor("admin socket", 0, harness.Patience)
+		p.WaitFor(harness.Started, 0, harness.Patience)
 	}
 	return h
 }
