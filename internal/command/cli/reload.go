@@ -158,7 +158,9 @@ func (t *talk) printReload(v api.Reload, named bool) {
 	if named {
 		name = t.called(v.Member) + ": "
 	}
-	t.printWarnings(name, v)
+	for _, line := range v.Warnings {
+		_, _ = fmt.Fprintln(t.cmd.ErrOrStderr(), name+clean(line))
+	}
 	switch {
 	case v.Check != "":
 		for line := range strings.Lines(v.Check) {
@@ -173,13 +175,6 @@ func (t *talk) printReload(v api.Reload, named bool) {
 		t.printForecast(v.Forecast)
 	default:
 		t.println(name + clean(v.Text))
-	}
-}
-
-// printWarnings writes the warnings of a reload to standard error, each behind prefix.
-func (t *talk) printWarnings(prefix string, v api.Reload) {
-	for _, line := range v.Warnings {
-		_, _ = fmt.Fprintln(t.cmd.ErrOrStderr(), prefix+clean(line))
 	}
 }
 
