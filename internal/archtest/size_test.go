@@ -21,10 +21,10 @@ const (
 var ceilings = map[string]int{
 	"internal/kaazing/wseclient.Conn fields":              26,
 	"internal/kaazing/wseclient.Conn methods":             58,
-	"internal/front files":                                67,
+	"internal/front files":                                63,
 	"internal/front.RequestContextSnapshot fields":        26,
-	"internal/front.Route fields":                         48,
-	"internal/front.exchange methods":                     95,
+	"internal/front.Route fields":                         45,
+	"internal/front.exchange methods":                     91,
 	"internal/front.relay fields":                         26,
 	"internal/front.requestContext fields":                32,
 	"internal/front.requestContext methods":               119,

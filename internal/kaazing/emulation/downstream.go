@@ -10,9 +10,9 @@ import (
 	"github.com/kzfast/kzfast/wsproto/wse"
 )
 
-// idle returns the idle timeout after which the client considers the connection dead. Heartbeats are sent well before
+// idleTimeout returns the idle timeout after which the client considers the connection dead. Heartbeats are sent well before
 // it.
-func (s *WebSocket) idle() time.Duration { return wse.IdleTimeout(s.Route().Options.Inactivity) }
+func idleTimeout(r *session.Route) time.Duration { return wse.IdleTimeout(r.Options.Inactivity) }
 
 // Supersede ends the current downstream response because the client has requested a new one. heartbeat is the heartbeat
 // interval that the client asks for, or 0. A shorter interval is used if the client's idle timeout requires it.
@@ -26,7 +26,7 @@ func (s *WebSocket) Supersede(heartbeat time.Duration) {
 	if !s.is(modePinged) {
 		s.pingTick = s.w.Ticks()
 	}
-	limit := s.idle()
+	limit := idleTimeout(s.Route())
 	if s.is(modeIdleTimeout) {
 		limit = min(limit, s.Route().Options.Inactivity)
 	}
@@ -38,7 +38,7 @@ func (s *WebSocket) Supersede(heartbeat time.Duration) {
 
 // StreamHead fills in the status and headers of a streaming downstream response.
 func (s *WebSocket) StreamHead(r *http1.Reply, p *wse.Params) {
-	wse.DownstreamHead(r, s.enc, p, s.idle(), false)
+	wse.DownstreamHead(r, s.enc, p, idleTimeout(s.Route()), false)
 	if p.BlockPadding > 0 {
 		r.Add([]byte("Content-Encoding"), []byte("gzip"))
 	}

@@ -64,7 +64,7 @@ func (p *Poll) Fill(r *http1.Reply) {
 	w.Text = append(w.Text[:0], s.Queued()...)
 	w.Text = wse.AppendReconnect(w.Text)
 	drained := s.ClearQueue()
-	wse.DownstreamHead(r, s.enc, &wse.Params{NoSniff: h.noSniff, ContentType: h.contentType, CacheControl: h.cacheControl}, s.idle(), true)
+	wse.DownstreamHead(r, s.enc, &wse.Params{NoSniff: h.noSniff, ContentType: h.contentType, CacheControl: h.cacheControl}, idleTimeout(s.Route()), true)
 	r.Body = w.Text
 	s.responded()
 	if drained {
