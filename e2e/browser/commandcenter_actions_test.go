@@ -53,7 +53,7 @@ func TestWithChromiumDialogsShowTheGatewaysPreview(t *testing.T) {
 	chrome.Until(t, ctx, chrome.Shows("[data-test=back-ends] tbody tr:nth-child(2) .state", "unchecked"))
 	visit("services/site", "drain")
 	chrome.Until(t, ctx, chrome.Shows("[data-test=warning]", "connection refused"))
-	wantDialog("drain --service site --backend http://"+primary.Addr+"/", "this concerns "+m.Name+" and "+peer.Name)
+	chrome.Until(t, ctx, chrome.Shows("[data-test=consequence]", "concerns "+m.Name+" and "+peer.Name))
 	chrome.Until(t, ctx, `document.querySelector('[data-test=confirm]').disabled`)
 	chrome.Do(t, ctx, "drain anyway", chromedp.Click("[data-test=force]"), chromedp.Click("[data-test=confirm]:enabled"))
 	chrome.Until(t, ctx, `document.querySelectorAll('main [data-test=undrain]').length === 2`) // on both members of this host

@@ -2,6 +2,7 @@ package admin
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"time"
 
@@ -26,7 +27,21 @@ func (s steering) checkReplacements(ctx context.Context, req backendChange, done
 		} else {
 			done.Warnings = append(done.Warnings, text)
 		}
+		if f.CanRelay {
+			done.Details = append(done.Details, "service "+f.Service+" will try to reach its other backends through another member")
+		}
 	}
+	done.Details, done.Warnings = firstSentences(done.Details), firstSentences(done.Warnings)
+}
+
+// maxSentences limits the sentences about services, since thousands of them may share a server.
+const maxSentences = 10
+
+func firstSentences(all []string) []string {
+	if len(all) <= maxSentences {
+		return all
+	}
+	return append(all[:maxSentences:maxSentences], fmt.Sprintf("%d more findings of this kind are not shown", len(all)-maxSentences))
 }
 
 // describeFallback says what is left to a service, and reports whether any of it is known to work.
@@ -42,8 +57,6 @@ func describeFallback(f api.Fallback) (text string, isSafe bool) {
 	switch {
 	case has(api.Fit):
 		return service + " still has " + enumerate(servers), true
-	case f.CanRelay:
-		return service + " reaches its other backends only through another member", false
 	case has(api.Unproven):
 		return service + " has no other backend that is known to work: " + enumerate(servers), false
 	case len(servers) > 0:

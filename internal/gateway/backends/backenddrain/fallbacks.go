@@ -3,7 +3,6 @@ package backenddrain
 import (
 	"cmp"
 	"context"
-	"slices"
 	"sync"
 	"time"
 
@@ -27,14 +26,18 @@ func (d *Drains) CheckFallbacks(ctx context.Context, uri, service string) []api.
 	ctx, cancel := context.WithTimeout(ctx, checkTime)
 	defer cancel()
 	owners, isOut := oneForEachPool(leaving), drainedOrIn(leaving)
+	indexes := make(map[string][]int) // the positions of each service's backends
+	for i, b := range backends {
+		indexes[b.Service] = append(indexes[b.Service], i)
+	}
 	found := make([][]api.Replacement, len(backends))
 	var checks sync.WaitGroup
 	started := 0
-	for i, b := range backends {
-		if slices.ContainsFunc(owners, func(m match) bool { return m.Service == b.Service }) {
+	for _, m := range owners {
+		for _, i := range indexes[m.Service] {
 			started++
 			mayProbe := started <= maxProbed
-			checks.Go(func() { found[i] = b.Replacements(ctx, isOut, mayProbe) })
+			checks.Go(func() { found[i] = backends[i].Replacements(ctx, isOut, mayProbe) })
 		}
 	}
 	checks.Wait()
@@ -44,10 +47,8 @@ func (d *Drains) CheckFallbacks(ctx context.Context, uri, service string) []api.
 	list := make([]api.Fallback, len(owners))
 	for i, m := range owners {
 		f := api.Fallback{Service: cmp.Or(m.Pool, m.Service), NeedsForce: !d.hasAlternative(m.Service, leaving)}
-		for j, b := range backends {
-			if b.Service == m.Service {
-				f.Servers, f.CanRelay = append(f.Servers, found[j]...), f.CanRelay || b.CanRelayWithout(isOut)
-			}
+		for _, j := range indexes[m.Service] {
+			f.Servers, f.CanRelay = append(f.Servers, found[j]...), f.CanRelay || backends[j].CanRelayWithout(isOut)
 		}
 		list[i] = f
 	}
