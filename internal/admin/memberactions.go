@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"net/url"
 	"slices"
 	"strconv"
 	"time"
@@ -154,7 +155,7 @@ func (s steering) forget(r *http.Request) (any, error) {
 	id := ""
 	for _, m := range append(s.o.Members.Others(), s.o.Members.Self()) {
 		switch {
-		case !m.Is(r.PathValue("id")):
+		case !isNamed(m, r.PathValue("id")):
 		case m.Alive():
 			return nil, &api.Problem{Status: http.StatusConflict, Title: "member " + m.Title() + " is running: only a member that has failed or left can be forgotten"}
 		default:
@@ -164,6 +165,9 @@ func (s steering) forget(r *http.Request) (any, error) {
 	if id == "" {
 		return nil, &api.Problem{Status: http.StatusNotFound, Title: "there is no member " + r.PathValue("id")}
 	}
+	r = r.Clone(r.Context()) // pass the whole ID on, which members of every release know
+	base := tense(r, previewPath, "/api/v1/") + "members/"
+	r.URL.Path, r.URL.RawPath = base+id+"/forget", base+url.PathEscape(id)+"/forget"
 	return s.changeOn(r, true, others, nil, described("forget member "+id, func() (api.Done, error) {
 		return api.Done{
 			Text:    "member " + id + tense(r, " will be", " is") + " forgotten",

@@ -24,8 +24,8 @@ func TestSteering(t *testing.T) {
 		}{
 			{`POST members/member-3/drain {"deadline":"5m","force":true}`, "drain 5m0s true", [3]bool{2: true}},
 			{"POST members/tcp:%2F%2F10.0.0.1:5942/undrain", "undrain", [3]bool{0: true}},
-			{"POST members/member-3/shutdown", "quit", [3]bool{2: true}},
-			{"POST members/member-2/forget", "forget tcp://10.0.0.2:5942", [3]bool{0: true, 2: true}},
+			{"POST members/10.0.0.3:5942/shutdown", "quit", [3]bool{2: true}},
+			{"POST members/10.0.0.2:5942/forget", "forget tcp://10.0.0.2:5942", [3]bool{0: true, 2: true}},
 			{"POST services/echo/stop", "stop echo", [3]bool{0: true}},
 			{"POST services/echo/restart?member=member-3", "start echo", [3]bool{2: true}},
 			{"POST services/more/start?member=all", "start more", [3]bool{0: true, 2: true}},

@@ -35,14 +35,18 @@ func (s *others) ownID() string {
 	return *s.id.Load()
 }
 
+// isNamed is [api.Member.Is], and also accepts an ID without its scheme. A directory service that serves the Command
+// Center refuses a path with escaped slashes.
+func isNamed(m api.Member, which string) bool { return m.Is(which) || m.ID == "tcp://"+which }
+
 // find looks for one member.
 func (s *others) find(r *http.Request, which string) (self bool, other []api.Member, err error) {
-	if which == "self" || access.Operator(r.Context()).Via == api.ViaMember || which == s.ownID() || s.o.Members.Self().Is(which) {
+	if which == "self" || access.Operator(r.Context()).Via == api.ViaMember || which == s.ownID() || isNamed(s.o.Members.Self(), which) {
 		return true, nil, nil
 	}
 	for _, m := range s.o.Members.Others() {
 		switch {
-		case !m.Is(which):
+		case !isNamed(m, which):
 		case m.Paused:
 			return false, nil, &api.Problem{Status: http.StatusBadGateway, Title: "member " + m.Title() + " is unreachable: it is paused"}
 		case !m.Alive():

@@ -16,6 +16,9 @@ let signedOut = () => {};
 /** Names a function that is called when the cluster wants to know who asks. */
 export const onSignedOut = (f) => { signedOut = f; };
 
+/** A member's ID loses its scheme, because a directory service refuses escaped slashes. @param {string | number} part */
+const segment = (part) => encodeURIComponent(String(part).replace(/^tcp:\/\//, ''));
+
 /** A path below api/v1 from parts and parameters; those without a value are left out. */
 export function path(parts, params = {}) {
   const query = new URLSearchParams();
@@ -23,7 +26,7 @@ export function path(parts, params = {}) {
     for (const v of [value].flat()) if (v !== undefined && v !== null && v !== '' && v !== false) query.append(name, v);
   }
   const text = query.toString();
-  return [parts].flat().map(encodeURIComponent).join('/') + (text && `?${text}`);
+  return [parts].flat().map(segment).join('/') + (text && `?${text}`);
 }
 
 const TIMEOUT = 20_000; // ms; a member waits only a few seconds for the others
