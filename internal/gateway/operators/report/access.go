@@ -50,7 +50,6 @@ func (l AccessLog) Request(s *front.AccessRecord) {
 	addNames(r, s.Host, s.Referrer)
 	addBackend(r, &s.Backend)
 	addRequestID(r, s.RequestID)
-	addCloseStatus(r, &s.Ending, session.Requests)
 	r.End()
 }
 
@@ -75,7 +74,6 @@ func (l AccessLog) session(a session.About, why session.End, code wsproto.Code) 
 	addNames(r, []byte(a.Access.Host), []byte(a.Access.Referrer))
 	addBackend(r, &a.Access.Backend)
 	addRequestID(r, a.Access.RequestID)
-	addCloseStatus(r, &a.Ending, a.Carrier)
 	r.End()
 }
 
@@ -87,6 +85,7 @@ func addEnding(r logs.Record, e *session.Ending, by session.Carrier) {
 	if e.Incomplete {
 		r.String("delivery", "incomplete")
 	}
+	addCloseStatus(r, e, by)
 }
 
 // addCloseStatus adds the first Close frame of a WebSocket. An unknown code has a field of its own, so that closeCode is
