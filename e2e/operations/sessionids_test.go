@@ -9,6 +9,7 @@ import (
 	"net/url"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/kzfast/kzfast/e2e/harness"
 	"github.com/kzfast/kzfast/internal/admin/api"
@@ -37,17 +38,28 @@ func TestSessionIDNamesNoSessionAfterARestart(t *testing.T) {
 		t.Fatal(err)
 	}
 
+	wantGone(t, m, fmt.Sprintf("sessions/%s/%d", url.PathEscape(old.Member), old.ID))
+
+	// If the new session had the same ID by chance, the time of opening would tell the two apart.
+	operatorOf(t, m).Request("GET sessions", &page)
+	notNewer := url.QueryEscape("opened<=" + old.Opened.Format(time.RFC3339Nano))
+	wantGone(t, m, fmt.Sprintf("sessions/%s/%d?filter=%s", url.PathEscape(old.Member), page.Items[0].ID, notNewer))
+	if err := bystander.Echo("still here"); err != nil {
+		t.Errorf("the client of the new process: %v", err)
+	}
+}
+
+// wantGone tries to close the session at path, and expects to be told that it does not exist.
+func wantGone(t *testing.T, m *harness.Member, path string) {
+	t.Helper()
 	operator := operatorOf(t, m)
-	request, _ := http.NewRequest(http.MethodDelete, fmt.Sprintf("%ssessions/%s/%d", operator.Base, url.PathEscape(old.Member), old.ID), nil)
+	request, _ := http.NewRequest(http.MethodDelete, operator.Base+path, nil)
 	response, err := operator.Do(request)
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer response.Body.Close()
 	if body, _ := io.ReadAll(response.Body); response.StatusCode != http.StatusNotFound || !strings.Contains(string(body), "no longer exists") {
-		t.Errorf("closing session %d of the previous process: status %d, %s", old.ID, response.StatusCode, body)
-	}
-	if err := bystander.Echo("still here"); err != nil {
-		t.Errorf("the client of the new process: %v", err)
+		t.Errorf("DELETE %s: status %d, %s", path, response.StatusCode, body)
 	}
 }

@@ -112,6 +112,7 @@ func (s sessions) closeUser(r *http.Request) (any, error) {
 	return s.closeAll(r, closing{Filter: []string{"user=" + r.PathValue("name")}})
 }
 
+// closeOne closes the session with an ID, if it also matches the filters in the query.
 func (s sessions) closeOne(r *http.Request) (any, error) {
 	id, err := strconv.ParseUint(r.PathValue("id"), 10, 32)
 	if err != nil {
@@ -121,11 +122,18 @@ func (s sessions) closeOne(r *http.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
+	filters := r.URL.Query()["filter"]
+	if _, err := selection.Parse(filters, time.Now()); err != nil {
+		return nil, err
+	}
+	find := func() ([]uint32, error) {
+		return s.idsOf(r.Context(), &closing{IDs: map[string][]uint32{s.ownID(): {uint32(id)}}, Filter: filters, Max: 1})
+	}
 	errGone := &api.Problem{Status: http.StatusNotFound, Title: "the session no longer exists"}
 	return s.changeOn(r, self, others, nil, action{
 		name: fmt.Sprintf("close session %d", id),
 		preview: func() (api.Done, error) {
-			ids, err := s.idsOf(r.Context(), &closing{IDs: map[string][]uint32{s.ownID(): {uint32(id)}}, Max: 1})
+			ids, err := find()
 			if err == nil && len(ids) == 0 {
 				err = errGone
 			}
@@ -134,6 +142,11 @@ func (s sessions) closeOne(r *http.Request) (any, error) {
 			return done, err
 		},
 		do: func() (api.Done, error) {
+			if len(filters) > 0 {
+				if ids, err := find(); len(ids) == 0 {
+					return api.Done{}, cmp.Or[error](err, errGone)
+				}
+			}
 			n, err := s.o.Sessions.Close(r.Context(), []uint32{uint32(id)}, uint16(wsproto.CodeNormal))
 			if err == nil && n == 0 {
 				err = errGone

@@ -84,12 +84,19 @@ function All({ rows, chosen, choose }) {
 
 // ---- closing
 
+/**
+ * A filter that excludes later sessions, which could have the same IDs after a restart. An upgrade in place can shift
+ * the time of opening by a fraction of a second.
+ * @param {{opened: string}[]} sessions
+ */
+const notNewerThan = (sessions) => `opened<=${new Date(Math.max(...sessions.map((s) => Date.parse(s.opened))) + 1000).toISOString()}`;
+
 const closeOne = (s, reload) => confirmAction({
   title: `Close the session of ${who(s)}?`,
   button: 'Close session',
   danger: true,
   choices: () => html`<p>The client at <code>${s.client}</code>, at <b>${s.service}</b> on <b>${memberName(s.member)}</b>.</p>`,
-  request: () => ({ method: 'DELETE', where: path(['sessions', s.member, s.id]) }),
+  request: () => ({ method: 'DELETE', where: path(['sessions', s.member, s.id], { filter: notNewerThan([s]) }) }),
   after: reload,
 });
 
@@ -101,7 +108,7 @@ function closeChosen(sessions, after) {
     button: 'Close them',
     danger: true,
     choices: () => html`<p>The sessions of ${list([...new Set(sessions.map(who))].slice(0, 5))}${sessions.length > 5 && ' and others'}.</p>`,
-    request: () => ({ where: 'sessions/close', body: { ids } }),
+    request: () => ({ where: 'sessions/close', body: { ids, filter: [notNewerThan(sessions)] } }),
     after,
   });
 }
