@@ -123,11 +123,12 @@ func callOf(ctx context.Context) (*call, bool) {
 	return c, ok
 }
 
-// LogBackend adds u to the access log entry of the request that ctx belongs to.
+// LogBackend adds u to the access log entry of the request that ctx belongs to, and to its record as a closed session.
 func LogBackend(ctx context.Context, u session.BackendUse) {
 	if c, ok := callOf(ctx); ok {
 		c.loop.Post(func() {
 			if rc := c.req; rc != nil {
+				c.backend.Add(u)
 				rc.Worker().LogBackend(rc, u)
 			}
 		})

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"net/http"
+	"net/netip"
 	"runtime/debug"
 	"sync/atomic"
 
@@ -35,7 +36,11 @@ type call struct {
 	// Only the event loop uses the following fields.
 	req     loophttp.RequestContext // nil once the request has ended
 	pending *part                   // the part that is waiting for the client to read, or nil
+	backend session.BackendUse      // see LogBackend
 }
+
+// BackendAddr implements [session.BackendHolder].
+func (c *call) BackendAddr() netip.AddrPort { return c.backend.Addr }
 
 // A part is a piece of the response that the handler's goroutine passes to the loop in one step.
 type part struct {
