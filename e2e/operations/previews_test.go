@@ -78,9 +78,12 @@ func TestDrainChecksTheReplacement(t *testing.T) {
 		}
 	}
 
-	wantOutput(t, m, drain+"script", 0, "gets no new clients", "warning: service script has no other working backend")
+	wantOutput(t, m, drain+"script", 1, "use --force") // No dry run has found its standby dead.
+	if b := backend("script", 0); b.State != "active" {
+		t.Errorf("a refused drain has left the primary %s", b.State)
+	}
 	wantOutput(t, m, drain+"dead", 1, "use --force")
-	wantOutput(t, m, drain+"dead --force", 0, "gets no new clients")
+	wantOutput(t, m, drain+"dead --force", 0, "gets no new clients", "warning: service dead has no other working backend")
 	wantOutput(t, m, drain+"slow", 0, "gets no new clients")
 	wantOutput(t, m, drain+"raw", 0, "gets no new clients")
 	if n := connections.Load(); n > 0 {

@@ -48,18 +48,15 @@ func (s steering) drainBackend(r *http.Request) (any, error) {
 	if deadline > 0 {
 		what, then = fmt.Sprintf("%s within %v", what, deadline), fmt.Sprintf("its current clients reconnect within %v", deadline)
 	}
-	describe := func() (api.Done, error) {
+	describe := func() api.Done {
 		done := api.Done{Text: req.BackEnd + " gets no new clients; " + then, StickyUsers: scope.stickyUsers(s.o.Services.Services())}
 		s.checkReplacements(checking, req, &done)
-		return done, nil
+		return done
 	}
-	replies := s.changeIn(r, scope, req, action{name: what, preview: describe, do: func() (api.Done, error) {
-		// The check comes second, so that it cannot fail the drain: a script may start the replacement only afterwards.
-		if err := s.o.Steering.DrainBackEnd(req.BackEnd, req.Service, deadline, req.Force); err != nil {
-			return api.Done{}, err
-		}
-		done, err := describe()
-		done.NeedsForce = false
+	replies := s.changeIn(r, scope, req, action{name: what, preview: func() (api.Done, error) { return describe(), nil }, do: func() (api.Done, error) {
+		done := describe() // Its check marks a dead replacement down, so that the drain does not count on it.
+		err := s.o.Steering.DrainBackEnd(req.BackEnd, req.Service, deadline, req.Force)
+		done.NeedsForce, done.StickyUsers = false, scope.stickyUsers(s.o.Services.Services())
 		return done, err
 	}})
 	// Only the member that the operator called publishes the drain to the cluster, because only that member knows that

@@ -3,6 +3,7 @@ package backenddrain
 import (
 	"cmp"
 	"context"
+	"slices"
 	"sync"
 	"time"
 
@@ -21,11 +22,15 @@ func (d *Drains) CheckFallbacks(ctx context.Context, uri, service string) []api.
 	d.mu.Lock()
 	backends := d.backends
 	leaving, _ := d.existing(subject{uri, service}) // An unknown backend leaves no service.
+	owners, isOut := oneForEachPool(leaving), drainedOrIn(leaving)
+	isLast := slices.ContainsFunc(owners, func(m match) bool { return !d.hasAlternative(m.Service, leaving) })
 	d.mu.Unlock()
+	if isLast {
+		d.Discover(uri, service) // A replica that has just started is not in the DNS cache.
+	}
 
 	ctx, cancel := context.WithTimeout(ctx, checkTime)
 	defer cancel()
-	owners, isOut := oneForEachPool(leaving), drainedOrIn(leaving)
 	indexes := make(map[string][]int) // the positions of each service's backends
 	for i, b := range backends {
 		indexes[b.Service] = append(indexes[b.Service], i)
