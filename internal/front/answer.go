@@ -134,7 +134,7 @@ func (x *exchange) answer() bool {
 	}
 	unneeded := r.upgrade && !r.close && (r.Status == 302 && w.storms() || w.full())
 	w.Out = w.Out[:0]
-	if w.DrainBegun.Load() && !w.outlastsDrain(r.carrier) {
+	if w.DrainBegun.Load() && !outlastsDrain(w, r.carrier) {
 		r.close = true
 	}
 	if r.close = r.close || unneeded; r.close {

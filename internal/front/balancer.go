@@ -126,7 +126,7 @@ func (x *exchange) serveLocally(req *request, a *Decision) outcome {
 		return x.serve(req)
 	}
 	req.purpose = forSession
-	if req.form == formOuter && !x.w.isNested(a.Local, req.Head) {
+	if req.form == formOuter && !isNested(x.w, a.Local, req.Head) {
 		req.form = formHandshake
 	}
 	if a.Local.Resumption != nil && req.form == formHandshake {

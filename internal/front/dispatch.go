@@ -88,7 +88,7 @@ func (r *response) serveServerOptions() outcome {
 func (x *exchange) bufferAndDispatch(req *request) outcome {
 	t := req.target
 	if t.Endpoint == resolve.EndpointEvents && t.Events.Session {
-		if loop := x.w.Streams.LoopOf(&t.Events.ID); x.w.mustMove(req, loop) {
+		if loop := x.w.Streams.LoopOf(&t.Events.ID); mustMove(x.w, req, loop) {
 			return x.moveTo(loop, req.raw)
 		}
 	}
@@ -143,7 +143,7 @@ func (x *exchange) dispatch(req *request) outcome {
 }
 
 // mustMove reports whether the connection of req has to move to the given event loop, which has the request's session.
-func (w *Worker) mustMove(req *request, loop int) bool {
+func mustMove(w *Worker, req *request, loop int) bool {
 	return loop != w.Index && w.MoveTo != nil && req.route.Balancer == nil
 }
 

@@ -7,7 +7,6 @@ import (
 
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/session"
-	"github.com/kzfast/kzfast/internal/session/streaming"
 	"github.com/kzfast/kzfast/internal/util/buffers"
 	"github.com/kzfast/kzfast/internal/util/reuse"
 )
@@ -41,9 +40,6 @@ type exchange struct {
 	// In stateReady, at most one of the next two fields owns the current request and gets the connection's events.
 	rc   *requestContext // Set while an HTTP handler, such as the proxy or the file server, serves the request.
 	held Holder          // Set while the [Extension] serves the request, and cannot respond yet.
-
-	// lastSession is the session of the last request, if that session may need the connection for another one.
-	lastSession *streaming.Core
 
 	// The remaining fields describe the current request.
 	requestStart time.Time     // requestStart is when the request head was complete.

@@ -61,7 +61,7 @@ func (r *Request) AppendBase(dst []byte) []byte { return appendBase(dst, (*reque
 // request is to be served on this loop.
 func (r *Request) MoveTo(loop int) bool {
 	x := r.conn()
-	if !x.w.mustMove((*request)(r), loop) {
+	if !mustMove(x.w, (*request)(r), loop) {
 		return false
 	}
 	x.moveTo(loop, r.raw)

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/session/streaming"
 )
 
 // reuseGrace is how long a drain leaves a connection open after a response that has promised keep-alive. Closing
@@ -19,6 +20,8 @@ type idleTimes struct {
 	keepAliveTimeout time.Duration
 	// respondedAt is when the last HTTP response ended, relative to epoch, or 0. See [reuseGrace].
 	respondedAt time.Duration
+	// lastSession is the session of the last request, if that session may need the connection for another one.
+	lastSession *streaming.Core
 }
 
 // A ConnState is what an HTTP/1 connection is doing, as far as a graceful shutdown is concerned.
@@ -45,7 +48,7 @@ func CloseIfIdle(h session.Handler) ConnState {
 		return ConnActive
 	case x.state == stateNew:
 		return ConnNew
-	case x.w.outlastsDrain(x.lastCarrier):
+	case outlastsDrain(x.w, x.lastCarrier):
 		return ConnIdle
 	}
 	if left := x.respondedAt + reuseGrace - x.w.Loop.Now().Sub(epoch); left > 0 && x.respondedAt != 0 {
@@ -57,7 +60,7 @@ func CloseIfIdle(h session.Handler) ConnState {
 }
 
 // outlastsDrain reports whether a drain leaves a connection open after a response to the given kind of client.
-func (w *Worker) outlastsDrain(c session.Carrier) bool {
+func outlastsDrain(w *Worker, c session.Carrier) bool {
 	return w.extension != nil && w.extension.OutlastsDrain(c)
 }
 

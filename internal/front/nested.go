@@ -43,7 +43,7 @@ type Nested struct {
 type Placeholder interface{ StandsFor() *session.Route }
 
 // isNested reports whether a nested handshake will follow the one in head.
-func (w *Worker) isNested(route *Route, head *http1.Request) bool {
+func isNested(w *Worker, route *Route, head *http1.Request) bool {
 	return w.extension != nil && !route.NoConventions && w.extension.Claims(route, resolve.EndpointHandshake, head)
 }
 

@@ -23,7 +23,7 @@ func (x *exchange) upgrade(req *request) outcome {
 		}
 	}
 	req.setSessionPurpose()
-	if x.w.isNested(route, head) {
+	if isNested(x.w, route, head) {
 		req.form = formOuter
 	}
 	if req.purpose == forSession {
