@@ -92,7 +92,7 @@ func TestUpgradeMissesWhatWasLost(t *testing.T) {
 				said = err.Error()
 			} else {
 				self := &local{api.Member{ID: "self", Process: &api.Process{PID: os.Getpid()}}}
-				said = k.watch(new(upgrade), self, before.members, time.Second)
+				said = upgrader{k}.watch(new(upgrade), self, before.members, time.Second)
 			}
 			if said != c.want {
 				t.Errorf("%s: said %q, want %q", c.name, said, c.want)

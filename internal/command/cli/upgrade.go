@@ -66,9 +66,8 @@ exit status is 1. Interrupting the command only ends the watch.`,
 			return fail(Usage, "run this on the machine of the member, without --url")
 		}
 		noteMember(t, "")
-		m := &local{self}
-		u := &upgrade{Program: m.Process.Program, Before: m.Process.Program + ".before"}
-		if err := t.upgrade(u, m, args[0], watch); err != nil {
+		u := &upgrade{Program: self.Process.Program, Before: self.Process.Program + ".before"}
+		if err := (upgrader{t}).upgrade(u, &local{self}, args[0], watch); err != nil {
 			return err
 		}
 		if t.json {
@@ -83,7 +82,10 @@ exit status is 1. Interrupting the command only ends the watch.`,
 	return c.Command
 }
 
-func (t *talk) upgrade(u *upgrade, m *local, binary string, watch time.Duration) (err error) {
+// An upgrader replaces the binary of a local member, watches that member, and rolls back if it fails.
+type upgrader struct{ *talk }
+
+func (t upgrader) upgrade(u *upgrade, m *local, binary string, watch time.Duration) (err error) {
 	if u.From, err = versionOf(t.ctx, u.Program); err != nil {
 		u.From = m.Version // somebody has removed it
 	}
@@ -140,7 +142,7 @@ func (t *talk) say(format string, args ...any) {
 }
 
 // goBack puts the program before in place again, by the same way.
-func (t *talk) goBack(u *upgrade, m *local, why string) error {
+func (t upgrader) goBack(u *upgrade, m *local, why string) error {
 	t.say("%s fails: %s", u.To, why)
 	if err := os.Rename(u.Before, u.Program); err != nil {
 		return fail(No, "%v", err)
@@ -159,7 +161,7 @@ func (t *talk) goBack(u *upgrade, m *local, why string) error {
 }
 
 // awaitRestart waits until a service manager has started the member anew.
-func (t *talk) awaitRestart(u *upgrade) error {
+func (t upgrader) awaitRestart(u *upgrade) error {
 	for end := time.Now().Add(restartTime); time.Now().Before(end) && t.ctx.Err() == nil; time.Sleep(reloadPause) {
 		if _, err := t.member(""); err == nil {
 			t.say("%s is running again, in a new process: all clients had to reconnect.", u.From)
@@ -170,7 +172,7 @@ func (t *talk) awaitRestart(u *upgrade) error {
 }
 
 // watch looks after a member, which was connected to others, and says what is wrong with it.
-func (t *talk) watch(u *upgrade, m *local, others []api.Member, during time.Duration) (why string) {
+func (t upgrader) watch(u *upgrade, m *local, others []api.Member, during time.Duration) (why string) {
 	began, _ := t.errors()
 	faults, together := 0, time.Now()
 	for end := time.Now().Add(during); ; {
@@ -206,7 +208,7 @@ func (t *talk) watch(u *upgrade, m *local, others []api.Member, during time.Dura
 }
 
 // well says whether a member runs on, and passes its health check.
-func (t *talk) well(m *local) error {
+func (t upgrader) well(m *local) error {
 	ctx, cancel := context.WithTimeout(t.ctx, patience)
 	defer cancel()
 	r, err := t.open(ctx, http.MethodGet, "health", nil, nil)
@@ -222,7 +224,7 @@ func (t *talk) well(m *local) error {
 }
 
 // errors counts the conversations of the member that did not end in order.
-func (t *talk) errors() (n uint64, err error) {
+func (t upgrader) errors() (n uint64, err error) {
 	l, err := get[api.List[api.Service]](t.gateway, "services", url.Values{"member": {"self"}})
 	for _, s := range l.Items {
 		n += s.Errors
