@@ -10,7 +10,7 @@ import (
 )
 
 const (
-	maxSessionInterfaces = 26
+	maxSessionInterfaces = 27
 	maxSessionAssertions = 40
 )
 

@@ -247,7 +247,7 @@ func (g *generator) events(receiver any) *streaming.EventsSnapshot {
 	k.Receiver, k.Partial, k.Cut = receiver, g.message(), []byte("€")[:2]
 	g.outlet(&k.Outlet)
 	k.Outlet.Padding, k.Outlet.Sum, k.Outlet.Size = 0, 0, 0 // only emulated WebSockets are padded with gzip
-	g.change(&k.Outlet.High) // by its service
+	g.change(&k.Outlet.High)                                // by its service
 	return k
 }
 

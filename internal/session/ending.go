@@ -57,6 +57,15 @@ type BackendHolder interface {
 	// BackendAddr returns the address of the last backend that was chosen, even after its connection has ended. It
 	// returns the zero value if none was chosen.
 	BackendAddr() netip.AddrPort
+	// PromiseSlot reports whether a client that is queued at kz:connect.maximum needs the session's slot at the backend.
+	// If so, the session must end.
+	PromiseSlot() bool
+}
+
+// BackendHolderOf returns what connects c to a backend, or nil if c has none.
+func BackendHolderOf(c Session) BackendHolder {
+	h, _ := c.Served().(BackendHolder)
+	return h
 }
 
 // maxClosed is the number of closed sessions that a worker remembers.
@@ -184,7 +193,7 @@ func (w *Worker) RecordEnd(c Session, code wsproto.Code) About {
 	describeEnd(w, c, code, &closed.About)
 	a := closed.About
 	closed.Route, closed.Service, closed.At, closed.Backend = nil, route.Name, w.Loop.Now(), netip.AddrPort{}
-	if h, ok := c.Served().(BackendHolder); ok {
+	if h := BackendHolderOf(c); h != nil {
 		closed.Backend = h.BackendAddr()
 	}
 	return a

@@ -42,6 +42,9 @@ type call struct {
 // BackendAddr implements [session.BackendHolder].
 func (c *call) BackendAddr() netip.AddrPort { return c.backend.Addr }
 
+// PromiseSlot implements [session.BackendHolder]. The handler's goroutine keeps its slot until the call ends.
+func (*call) PromiseSlot() bool { return false }
+
 // A part is a piece of the response that the handler's goroutine passes to the loop in one step.
 type part struct {
 	head *head // nil in all but the first part

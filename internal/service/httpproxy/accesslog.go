@@ -17,6 +17,9 @@ func (c requestHandler) BackendAddr() netip.AddrPort {
 // BackendAddr implements [session.BackendHolder].
 func (t *upgradeClaim) BackendAddr() netip.AddrPort { return t.lease.LogEntry(0, nil).Addr }
 
+// PromiseSlot implements [session.BackendHolder].
+func (t *upgradeClaim) PromiseSlot() bool { return t.lease.PromiseSlot() }
+
 // logAttempt records the backend and its response time in the request's access log entry. err is nil unless the attempt
 // failed.
 func (c *connection) logAttempt(err error) {

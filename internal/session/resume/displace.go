@@ -20,13 +20,6 @@ const AnyClient = 1
 // The interval only delays the queued client, and lets the session survive a short disconnect.
 const reviewInterval = 2 * time.Second
 
-// A SlotHolder is the service's side of a session that counts toward kz:connect.maximum.
-type SlotHolder interface {
-	// PromiseSlot reports whether a queued client needs the session's backend connection slot. If so, the session must
-	// end.
-	PromiseSlot() bool
-}
-
 // An absenceIndex lists the absent sessions of all loops under the key of each limit that counts them, longest absent
 // first.
 type absenceIndex struct {
@@ -68,7 +61,7 @@ func (a *absence) refresh() {
 
 func (a *absence) review() {
 	a.refresh()
-	if holder, ok := a.session.Served().(SlotHolder); ok && holder.PromiseSlot() {
+	if holder := session.BackendHolderOf(a.session); holder != nil && holder.PromiseSlot() {
 		a.displace()
 	}
 }
