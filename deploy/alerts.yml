@@ -129,6 +129,6 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} responds slowly to other members"
-          description: If that gets worse, they declare it dead and stop sending it clients.
+          summary: "{{ $labels.instance }} has late or unanswered gossip probes"
+          description: This member, a peer or the network is slow. A member that stays late is declared dead and gets no new clients.
           runbook: https://github.com/kzfast/kzfast/blob/main/docs/operating.md#gatewaygossipslow

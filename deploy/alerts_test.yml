@@ -238,6 +238,6 @@ tests:
         exp_alerts:
           - exp_labels: {job: kzfast, instance: a, severity: warning}
             exp_annotations:
-              summary: 'a responds slowly to other members'
-              description: 'If that gets worse, they declare it dead and stop sending it clients.'
+              summary: 'a has late or unanswered gossip probes'
+              description: 'This member, a peer or the network is slow. A member that stays late is declared dead and gets no new clients.'
               runbook: https://github.com/kzfast/kzfast/blob/main/docs/operating.md#gatewaygossipslow

@@ -24,6 +24,8 @@ func TestWithChromiumNamesKeepTheirCaseAndBadFiltersMatchNothing(t *testing.T) {
 		"ann has logged in":        "ann has logged in.",
 		"no-reply.test is slow":    "no-reply.test is slow.",
 		"the backend is full":      "The backend is full.",
+		"closing takes time":       "Closing takes time.",
+		"a\u202eb\x1b[0m is odd":   "a\ufffdb\ufffd[0m is odd.",
 	}
 	m := c.members[0]
 	m.mu.Lock()

@@ -36,6 +36,43 @@ func TestListsJoinAllMembers(t *testing.T) {
 	})
 }
 
+func TestViewsNameTheMembersThatHaveFailed(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		g := newRig(t, 4, func(g *rig) {
+			g.members[1].self.State, g.members[1].self.Paused = api.Failed, true
+			g.members[2].self.State, g.members[3].self.State = api.Failed, api.Left
+		})
+		want := []api.Missing{
+			{Member: g.members[1].self.ID, Reason: "it is paused: its process exists but does not respond", Failed: true},
+			{Member: g.members[2].self.ID, Reason: "it has failed or is unreachable", Failed: true},
+		}
+		for _, view := range strings.Fields("services sessions/closed config config/diff certificates tunnels balancer alarms events refusals doctor") {
+			var all, own api.List[any]
+			if g.ask("GET "+view, &all); !slices.Equal(all.Missing, want) {
+				t.Errorf("%s: missing %+v, want %+v", view, all.Missing, want)
+			}
+			if g.ask("GET "+view+"?member=self", &own); own.Missing != nil {
+				t.Errorf("%s of one member: missing %+v", view, own.Missing)
+			}
+		}
+		if all := g.scanAll(""); !slices.Equal(all.Missing, want) {
+			t.Errorf("unsorted sessions: missing %+v, want %+v", all.Missing, want)
+		}
+	})
+}
+
+func TestOverviewSaysWhichDrainIsAShutdown(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		g := newRig(t, 3, func(g *rig) {
+			g.members[1].self.State, g.members[2].self.State, g.members[2].self.ShuttingDown = api.Draining, api.Draining, true
+		})
+		var c api.Cluster
+		if g.ask("GET cluster", &c); c.Members[1].ShuttingDown || !c.Members[2].ShuttingDown {
+			t.Errorf("members: %+v", c.Members)
+		}
+	})
+}
+
 // What a member answers must neither take long nor much memory, and be named as missing.
 func TestBadMembersAreMissing(t *testing.T) {
 	for name, answer := range map[string]string{

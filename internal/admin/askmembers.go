@@ -206,7 +206,7 @@ func gather[T any](s *others, r *http.Request, own func(*http.Request) ([]T, err
 	if err != nil {
 		return l, err
 	}
-	l.Items = []T{}
+	l.Items, l.Missing = []T{}, s.absent(r)
 	if self {
 		items, err := own(r)
 		if err != nil {

@@ -169,6 +169,7 @@ func (n *neighbour) describe(m *api.Member) {
 	default:
 		m.Process, m.Figures = n.told.Member.Process, n.told.Member.Figures
 		m.Sessions, m.MeetingPlaces = n.told.Member.Sessions, n.told.Member.MeetingPlaces
+		m.ShuttingDown = n.told.Member.ShuttingDown && m.State == api.Draining
 	}
 }
 

@@ -46,7 +46,9 @@ func (s sessions) scan(r *http.Request, own Scanner) (any, error) {
 	from := scan.From
 	members = slices.DeleteFunc(members, func(m api.Member) bool { return m.ID < from.Member })
 	slices.SortFunc(members, func(a, b api.Member) int { return strings.Compare(a.ID, b.ID) })
+	absent := s.absent(r) // reported once, on the last page
 	if len(members) == 0 {
+		scan.Page.Missing = absent
 		return scan.Page, nil
 	}
 	if members[0].ID != from.Member {
@@ -71,6 +73,9 @@ func (s sessions) scan(r *http.Request, own Scanner) (any, error) {
 	}
 	if scan.Page.Next == "" && len(members) > 1 {
 		scan.Page.Next = selection.ScanCursor{Member: members[1].ID, At: selection.Start}.String()
+	}
+	if scan.Page.Next == "" {
+		scan.Page.Missing = append(scan.Page.Missing, absent...)
 	}
 	return scan.Page, nil
 }

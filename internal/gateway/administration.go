@@ -121,7 +121,7 @@ func (g *Gateway) self() api.Member {
 	g.traffic.Sum(m.Figures)
 	g.process.FillStats(m.Figures)
 	m.Figures.Sessions, m.Figures.RefusedTotal, m.Figures.RedirectsTotal = g.Sessions(), g.refusals.Total(), g.balancers.SentOn()
-	m.State = g.members.Own.Now()
+	m.State, m.ShuttingDown = g.members.Own.Now(), g.drain.IsShuttingDown()
 	if m.State == api.Draining && g.cfg.Gateway.DrainFinishes { // 'kzfast drain --wait' also waits for the connections relayed for other members.
 		m.Sessions += g.relays.RelayedConns()
 	}

@@ -147,8 +147,10 @@ func (f *facts) judgeGossip() (list []cause) {
 	if f.cluster == "" {
 		return nil
 	}
-	if f.gossip.health > 2 {
-		c := f.cause("gossip_slow", api.Warning, "", "this member responds slowly to the others and may be declared dead", "look for a busy CPU, a saturated network or a paused virtual machine")
+	// The score rises whether this member or its peer is late. Without a live peer there are no probes to lower it.
+	if f.gossip.health > 2 && slices.ContainsFunc(f.members[1:], api.Member.Alive) {
+		c := f.cause("gossip_slow", api.Warning, "", "probes between this member and its peers are answered late or not at all; either side or the network may be the cause",
+			"on each member, look for a busy CPU, a saturated network or a paused virtual machine")
 		c.lasts = 30 * time.Second
 		list = append(list, c)
 	}

@@ -50,7 +50,8 @@ func TestJudge(t *testing.T) {
 
 		"few handshakes": {func(f *facts) { f.opened, f.refused = 2, 2 }, "", ""},
 		"handshakes":     {func(f *facts) { f.refused = 600 }, "handshakes_fail warning", "50%"},
-		"health":         {func(f *facts) { f.gossip.health = 3 }, "gossip_slow warning", "responds slowly"},
+		"health":         {func(f *facts) { f.gossip.health = 3 }, "gossip_slow warning", "either side"},
+		"no live peer":   {func(f *facts) { f.gossip.health, f.members[1].State = 3, api.Failed }, "member_failed critical, last_member critical", "10.0.0.2"},
 		"record":         {func(f *facts) { f.gossip.lag = map[string]float64{"m": 11} }, "record_late warning", "m"},
 		"no key":         {func(f *facts) { f.gossip.readable = true }, "gossip_open warning", "not protected by a key"},
 		"no key here":    {func(f *facts) { f.gossip.readable, f.members[0].ID = true, "tcp://127.0.0.1:5942" }, "", ""},

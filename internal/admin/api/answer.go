@@ -19,11 +19,15 @@ type List[T any] struct {
 	Missing []Missing `json:"missing,omitempty"`
 }
 
-// A Missing member did not answer in time, or not for this operator.
+// A Missing member did not answer in time, or not for this operator, or was not asked because it has failed.
 type Missing struct {
 	Member string `json:"member"`
-	Reason string `json:"reason"` // with the remedy if there is one
+	Reason string `json:"reason"`           // with the remedy if there is one
+	Failed bool   `json:"failed,omitempty"` // it has failed or is paused, so it was not asked
 }
+
+// WasAsked reports whether the member counts as alive, so that it may respond to the next request.
+func (m Missing) WasAsked() bool { return !m.Failed }
 
 // Done says what a change has done or, in a preview, what it would do.
 type Done struct {

@@ -95,9 +95,10 @@ func cell(v reflect.Value) string {
 	return text
 }
 
-// withoutControl replaces a control character, except for tabs and line feeds, which a cell can hold.
+// withoutControl replaces a control character or one that changes the direction of text, except for tabs and line
+// feeds, which a cell can hold.
 func withoutControl(r rune) rune {
-	if unicode.IsControl(r) && r != '\t' && r != '\n' {
+	if unicode.In(r, unicode.Cc, unicode.Bidi_Control) && r != '\t' && r != '\n' {
 		return unicode.ReplacementChar
 	}
 	return r

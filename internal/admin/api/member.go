@@ -47,6 +47,9 @@ type Member struct {
 	// Success is the share of recent clients that have succeeded at its balanced services, from 0 to 1; nil if none are known.
 	Success *float64 `json:"success,omitempty"`
 	Avoided string   `json:"avoided,omitempty"` // why balancers send its clients to other members
+
+	// ShuttingDown says that its drain is part of a shutdown, and so cannot be undone.
+	ShuttingDown bool `json:"shuttingDown,omitempty"`
 }
 
 // Condition is the state of a member in a word for people.

@@ -157,7 +157,7 @@ var (
 	ClusterMemberUp        = gauge("cluster_member_up", "Whether a peer is alive, for peers seen in the last 24 hours.", "peer")
 	ClusterMemberSessions  = gauge("cluster_member_sessions", "Sessions reported by a peer.", "peer")
 	ClusterEvents          = counter("cluster_events_total", "Membership changes. event: join, leave, fail, restart, update, conflict.", "event")
-	ClusterHealthScore     = gauge("cluster_health_score", "Gossip health score of this member. 0 is healthy; higher means that it responds late.")
+	ClusterHealthScore     = gauge("cluster_health_score", "Gossip health score of this member. 0 is healthy; higher means that probes between it and its peers are answered late or not at all.")
 	ClusterSuspectSelf     = counter("cluster_suspect_self_total", "Times that peers suspected this member of having failed.")
 	ClusterProbeRTT        = histogram(Delays, "cluster_probe_rtt_seconds", "Round-trip time of gossip probes.", "peer")
 	ClusterRecords         = gauge("cluster_registry_records", "Member records. state: live, hidden, tombstone.", "state")

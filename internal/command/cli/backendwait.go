@@ -60,7 +60,7 @@ func (w *drainWait) update(l api.List[api.Service], now time.Time) (text string,
 		w.lastUsed, w.requests = now, requests
 	}
 	switch uri := clean(w.uri); {
-	case len(l.Missing) > 0, connections > 0:
+	case slices.ContainsFunc(l.Missing, api.Missing.WasAsked), connections > 0:
 	case !listed && w.configured:
 		return "", true, fail(No, "%s is not configured any more, and may still have clients", uri)
 	case listed && len(drained) == 0:
@@ -102,6 +102,7 @@ func (t *talk) waitDrained(b *backendTarget, uri string) error {
 			t.note("%s", text)
 		}
 		if done {
+			t.missing(l.Missing)
 			return nil
 		}
 		select {

@@ -35,6 +35,17 @@ func TestWaitForADrainCountsStickySessions(t *testing.T) {
 	}
 }
 
+func TestWaitForADrainIgnoresOnlyFailedMembers(t *testing.T) {
+	const uri = "http://10.0.0.1:80/"
+	services := []api.Service{{BackEnds: []api.Target{{URI: uri, State: "drained"}}}}
+	for _, hasFailed := range []bool{false, true} {
+		w, l := drainWait{uri: uri}, api.List[api.Service]{Items: services, Missing: []api.Missing{{Member: "b", Failed: hasFailed}}}
+		if text, done, err := w.update(l, time.Now()); done != hasFailed || err != nil {
+			t.Errorf("failed %v: got %q, %v, %v", hasFailed, text, done, err)
+		}
+	}
+}
+
 func TestWaitForADrainCountsEveryService(t *testing.T) {
 	list := func(chatState string, chatSessions int) api.List[api.Service] {
 		return api.List[api.Service]{Items: []api.Service{

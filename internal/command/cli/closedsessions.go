@@ -52,7 +52,11 @@ func closedTable(sessions []api.ClosedSession) *table {
 
 // whyClosed returns the cause with its detail. If the detail is an error, the reason in the Close frame follows it.
 func whyClosed(c *api.ClosedSession) string {
-	why := c.Cause + prefixed(": ", c.Detail)
+	why := c.Cause
+	if why == "drain" { // The gateway records one cause for all the ways in which it sends clients away.
+		why = "drain / stop / rebalancing"
+	}
+	why += prefixed(": ", c.Detail)
 	if c.Reason != c.Detail {
 		why += prefixed("; reason: ", c.Reason)
 	}

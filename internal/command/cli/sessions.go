@@ -75,6 +75,7 @@ func newSessions(o Options) *cobra.Command {
 			return err
 		}
 		if csv {
+			t.missing(page.Missing)
 			return api.WriteCSV(t.out, page.Items)
 		}
 		if t.json {
@@ -143,10 +144,10 @@ func (g *gateway) scanSessions(q url.Values) (all api.SessionPage, ok bool) {
 	q.Set("limit", strconv.Itoa(pageRows))
 	for {
 		p, err := get[api.SessionPage](g, "sessions", q)
-		if err != nil || len(p.Missing) > 0 {
+		if err != nil || slices.ContainsFunc(p.Missing, api.Missing.WasAsked) {
 			return all, false
 		}
-		all.Total += p.Total
+		all.Total, all.Missing = all.Total+p.Total, p.Missing
 		for _, s := range p.Items {
 			if n := (name{s.Member, s.ID}); seen[n] {
 				all.Total--
@@ -163,6 +164,8 @@ func (g *gateway) scanSessions(q url.Values) (all api.SessionPage, ok bool) {
 
 // copyCSV prints pages of comma-separated values, under one head.
 func (t *talk) copyCSV(q url.Values, limit int) error {
+	var missing []api.Missing
+	defer func() { t.missing(missing) }()
 	for first := true; limit > 0; first = false {
 		rows := min(limit, pageRows)
 		limit -= rows
@@ -183,6 +186,12 @@ func (t *talk) copyCSV(q url.Values, limit int) error {
 		r.Body.Close()
 		if err != nil {
 			return fail(Unreached, "%s: the response was cut off: %v", t.name, err)
+		}
+		for _, escaped := range r.Header.Values("Kz-Missing") {
+			id, _ := url.PathUnescape(escaped) // The gateway has escaped it.
+			if m := (api.Missing{Member: id, Reason: "it did not list its sessions"}); !slices.Contains(missing, m) {
+				missing = append(missing, m)
+			}
 		}
 		next, ok := cursor(r.Header.Get("Link"))
 		if !ok {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/kzfast/kzfast/balance"
@@ -23,8 +24,8 @@ type manualDrain struct {
 	ended  chan struct{}      // ended is closed when the drain's goroutines have returned.
 	order  wire.Drain
 
-	commands   sync.Mutex // commands serializes Drain and Undrain, and guards isStopping.
-	isStopping bool
+	commands   sync.Mutex // commands serializes Drain and Undrain, and the change of isStopping.
+	isStopping atomic.Bool
 }
 
 // beginShutdown ends any manual drain, and disables Undrain so that clients cannot be admitted again. It returns how
@@ -33,7 +34,7 @@ func (d *Drainer) beginShutdown() (drained time.Duration) {
 	p := &d.manual
 	p.commands.Lock()
 	defer p.commands.Unlock()
-	p.isStopping = true
+	p.isStopping.Store(true)
 	if k := d.Snapshot(); k != nil {
 		drained = time.Since(k.Began)
 	}
@@ -41,13 +42,16 @@ func (d *Drainer) beginShutdown() (drained time.Duration) {
 	return drained
 }
 
+// IsShuttingDown reports whether a shutdown has begun.
+func (d *Drainer) IsShuttingDown() bool { return d.manual.isStopping.Load() }
+
 // Drain starts an operator's drain and returns at once. Sessions that are open after deadline are closed, unless that
 // is zero. Without force, it fails if no other member can take over.
 func (d *Drainer) Drain(deadline time.Duration, force bool) error {
 	p := &d.manual
 	p.commands.Lock()
 	defer p.commands.Unlock()
-	if p.isStopping {
+	if p.isStopping.Load() {
 		return nil // The shutdown is already draining the member.
 	}
 	p.mu.Lock()
@@ -148,7 +152,7 @@ func (d *Drainer) Undrain() error {
 	p := &d.manual
 	p.commands.Lock()
 	defer p.commands.Unlock()
-	if p.isStopping {
+	if p.isStopping.Load() {
 		return errors.New("the gateway is shutting down")
 	}
 	if !d.endManual() {

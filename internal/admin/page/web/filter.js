@@ -26,6 +26,12 @@ export const FIELDS = {
 
 const { idle, absent, closing, age, ...recorded } = FIELDS; // The four describe only an open session.
 
+/** @type {Record<string, string>} The cause drain covers all the ways in which the gateway sends clients away. */
+const CAUSES = {
+  ...Object.fromEntries(['closed', 'lost', 'protocol', 'unreachable', 'idle', 'kicked', 'limit', 'slow', 'auth', 'error'].map((cause) => [cause, cause])),
+  drain: 'drain / stop / rebalancing',
+};
+
 /** @type {Record<string, {name: string, ops: string[], hint?: string, values?: Record<string, string>}>} */
 export const CLOSED_FIELDS = {
   ...recorded,
@@ -33,7 +39,7 @@ export const CLOSED_FIELDS = {
   code: { name: 'Code', ops: ['=', '!=', '>=', '<='], hint: '1006 or 4008' },
   codeUnknown: { name: 'Code is unknown', ops: FLAG },
   reason: { name: 'Reason', ops: TEXT },
-  cause: { name: 'Cause', ops: ['=', '!='], hint: 'lost, idle or kicked' },
+  cause: { name: 'Cause', ops: ['=', '!='], values: CAUSES },
   backend: { name: 'Backend', ops: ['=', '!=', '~'], hint: '10.1.2.3 or 10.1.2.3:8080' },
 };
 const ALL_FIELDS = { ...FIELDS, ...CLOSED_FIELDS };

@@ -1,6 +1,7 @@
 // Pieces that pages are made of.
 
 import { html, useState } from './html.js';
+import { useAnswer } from './api.js';
 import { ago, clock, exactly, span } from './format.js';
 import { colourOf, isConnected, live, memberOf, nameOf } from './live.js';
 import { to } from './route.js';
@@ -65,6 +66,9 @@ export const Trouble = ({ error }) => error && html`
 /** Members whose part of an answer is missing. */
 export const Missing = ({ of }) => of?.length > 0 && html`
   <div class="trouble mild" role="status">${of.map((m) => html`<div key=${m.member}><strong>${nameOf(memberOf(m.member) ?? { id: m.member })} is not included.</strong> <span>${sentence(m.reason)}</span></div>`)}</div>`;
+
+/** The members whose alarms, events and refusals are missing from the live stream. */
+export const Unheard = () => html`<${Missing} of=${useAnswer('alarms', 5).data?.missing} />`;
 
 /** The frame of an answer: waiting, trouble, or what came. */
 export function Answer({ of, children }) {
@@ -131,34 +135,44 @@ const compare = (a, b) => (typeof a === 'string' ? a.localeCompare(b, 'en', { nu
 export const Alarm = ({ of }) => html`
   <li class=${`alarm ${of.severity}`} data-test="alarm">
     <${State} of=${of.severity} />
-    <div><strong>${sentence(of.text)}</strong>${of.remedy && html`<p>${sentence(of.remedy)}</p>`}
+    <div><strong>${sentence(of.text, { name: of.about })}</strong>${of.remedy && html`<p>${sentence(of.remedy)}</p>`}
       ${of.each?.some((a) => a.text !== of.text || a.remedy !== of.remedy) && html`<details><summary>On each member</summary>${of.each.map((a) => html`
-        <p key=${a.member}><${Member} id=${a.member} /> ${sentence(a.text)} ${a.remedy !== of.remedy && sentence(a.remedy)}</p>`)}</details>`}</div>
+        <p key=${a.member}><${Member} id=${a.member} /> ${sentence(a.text, { name: of.about })} ${a.remedy !== of.remedy && sentence(a.remedy)}</p>`)}</details>`}</div>
     <small>${of.members.map((m) => html`<${Member} key=${m} id=${m} />`)}<span><${For} since=${of.since} /></span></small>
   </li>`;
 
 export const alarmKey = (a) => `${a.name} ${a.about} ${a.text}`;
 
-// The words with which the gateway's own messages begin. Any other first word may be a name or an address.
-const OPENING_WORDS = `
-  a add all an another ask cannot certificate check choose cleared client clients close compare connect connection correct drain enable filter
-  fix for free generate give have if in install invalid invitations it its keep let limit list log login look lower make many member members
-  more move no nobody none not nothing one only open other profiling raise read release reload reloaded remove renew repair replace restart
-  restore run see send service set some sort start stop the there these they this to too try two update upgrade use wait without write wrong
-  you`.trim().split(/\s+/);
-const OPENING = new RegExp(`^(${OPENING_WORDS.join('|')}) `);
+/** Names that begin messages in any cluster. */
+const FIXED_NAMES = ['kzfast', 'localhost'];
 
 /**
- * Turns a message of the API into a sentence. A name or an address at its beginning keeps its case.
+ * Turns a message of the API into a sentence. Its first word is capitalized if it has only lower-case letters and is
+ * not a name: that of a member or of the operator, or one that the caller gives.
  * @param {string | undefined} text
+ * @param {{ name?: string }} [about] name is what the message is about, and may begin with
  * @returns {string | undefined}
  */
-export const sentence = (text) => text && text.replace(OPENING, (word) => word[0].toUpperCase() + word.slice(1)) + (/[.!?]$/.test(text) ? '' : '.');
+export function sentence(text, { name = '' } = {}) {
+  if (!text) return text;
+  const names = [...FIXED_NAMES, name.split(' ')[0], live.operator?.name, ...(live.cluster?.members.map(nameOf) ?? [])];
+  const capitalize = (/** @type {string} */ word) => (names.includes(word) ? word : word[0].toUpperCase() + word.slice(1));
+  return text.replace(/^[a-z]+(?=[ ,;]|$)/, capitalize) + (/[.!?]$/.test(text) ? '' : '.');
+}
+
+/** An operator's action begins with the operator's name. @param {{ kind: string, text: string }} e */
+const eventText = (e) => sentence(e.text.replace(/^cleared:/, 'Cleared:'), { name: e.kind === 'mgmt.action' ? e.text : '' });
+
+/**
+ * The reason beside a state, without the state's word: "drained" and "by an operator".
+ * @param {{ state: string, of?: string }} props
+ */
+export const Reason = ({ state, of }) => of && html` <small>${of.replace(new RegExp(`^${state}:? `), '')}</small>`;
 
 /** What happened, newest first. */
 export const Events = ({ of }) => html`
   <ol class="events">${of.map((e) => html`
     <li key=${`${e.member} ${e.seq} ${e.at}`} class=${e.severity}>
       <${At} at=${e.at} /><${State} of=${e.severity} />
-      <div><span>${sentence(e.text)}${e.count > 1 && html` <b>× ${e.count}</b>`}</span>${e.remedy && html`<p>${sentence(e.remedy)}</p>`}</div>
+      <div><span>${eventText(e)}${e.count > 1 && html` <b>× ${e.count}</b>`}</span>${e.remedy && html`<p>${sentence(e.remedy)}</p>`}</div>
       <${Member} id=${e.member} /></li>`)}</ol>`;

@@ -33,9 +33,10 @@ const forget = (m) => confirmAction({ title: `Forget ${nameOf(m)}?`, button: 'Fo
 export function Steering({ of: m, all }) {
   if (!mayChange()) return null;
   if (['failed', 'left'].includes(m.state)) return html`<button type="button" class="quiet" data-test="forget" onClick=${() => forget(m)}>Forget</button>`;
+  if (m.shuttingDown || m.state === 'stopping') return html`<small data-test="shutting-down">shutting down</small>`;
   return html`
     ${m.state === 'draining'
       ? html`<button type="button" class="quiet" data-test="undrain" onClick=${() => act(() => send(request(m, 'undrain')))}>Undrain</button>`
-      : m.state !== 'stopping' && html`<button type="button" class="quiet" data-test="drain" onClick=${() => drain(m)}>Drain</button>`}
-    ${all && m.state !== 'stopping' && html`<button type="button" class="quiet risky" data-test="shutdown" onClick=${() => shutdown(m)}>Shut down</button>`}`;
+      : html`<button type="button" class="quiet" data-test="drain" onClick=${() => drain(m)}>Drain</button>`}
+    ${all && html`<button type="button" class="quiet risky" data-test="shutdown" onClick=${() => shutdown(m)}>Shut down</button>`}`;
 }

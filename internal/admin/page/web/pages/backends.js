@@ -1,7 +1,7 @@
 // The servers that a service connects its clients to, and how one is taken out before it is restarted.
 
 import { html } from '../html.js';
-import { Card, Member, State, Table } from '../parts.js';
+import { Card, Member, Reason, State, Table } from '../parts.js';
 import { confirmAction } from '../action.js';
 import { path } from '../api.js';
 import { NONE, count, delay } from '../format.js';
@@ -75,8 +75,8 @@ export function BackEnds({ name, of, services, reload }) {
   const columns = [
     { name: 'Address', by: (b) => b.uri, kind: 'title', show: (b) => html`<code>${b.uri}</code>${b.parent && html` <small>of ${b.parent}</small>`}` },
     { name: 'From', by: (b) => b.by, show: (b) => html`<${Member} id=${b.by} />` },
-    { name: 'State', by: stateOf, show: (b) => html`<${State} of=${stateOf(b)} />${b.reason && html` <small>${b.reason.replace(/^unchecked: /, '')}${b.pinned && '; its sticky sessions go on'}</small>`}` },
-    { name: 'Sessions', num: true, by: (b) => b.sessions, show: (b) => count(b.sessions) },
+    { name: 'State', by: stateOf, show: (b) => html`<${State} of=${stateOf(b)} /><${Reason} state=${stateOf(b)} of=${b.reason && b.reason + (b.pinned ? '; its sticky sessions go on' : '')} />` },
+    { name: 'Connections', num: true, by: (b) => b.sessions, show: (b) => count(b.sessions) },
     { name: 'Latency', num: true, by: (b) => b.lastMinute?.latency ?? 0, show: (b) => (b.lastMinute?.served || b.lastMinute?.latency ? delay(b.lastMinute.latency) : NONE) },
     { name: 'Errors/min', num: true, by: (b) => b.lastMinute?.errors ?? 0, show: (b) => count(b.lastMinute?.errors ?? 0) },
   ];

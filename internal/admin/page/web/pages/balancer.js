@@ -1,7 +1,7 @@
 // Where balancers send clients, and why.
 
 import { html, useState } from '../html.js';
-import { Answer, Card, Empty, Find, Head, Member, Share, State, Table, Trouble, matches, sentence } from '../parts.js';
+import { Answer, Card, Empty, Find, Head, Member, Reason, Share, State, Table, Trouble, matches, sentence } from '../parts.js';
 import { confirmAction, send } from '../action.js';
 import { ask, path, useAnswer } from '../api.js';
 import { act } from '../dialog.js';
@@ -36,7 +36,7 @@ function URI({ of: b, reload }) {
       ${b.targets.length > 0 && html`<${Table} label=${`Targets of ${b.uri}`} rows=${b.targets} keyOf=${(t) => `${t.member} ${t.uri}`} columns=${[
         { name: 'Target', by: (t) => t.uri, kind: 'title', show: (t) => html`<code>${t.uri}</code>` },
         { name: 'Member', by: (t) => t.member ?? '', show: (t) => t.member && html`<${Member} id=${t.member} />` },
-        { name: 'State', by: (t) => t.state, show: (t) => html`<${State} of=${t.state} />${t.reason && html` <small>${t.reason}</small>`}` },
+        { name: 'State', by: (t) => t.state, show: (t) => html`<${State} of=${t.state} /><${Reason} state=${t.state} of=${t.reason} />` },
         { name: 'Member sessions', num: true, by: (t) => t.sessions, show: (t) => count(t.sessions) },
         { name: 'Success', num: true, by: (t) => t.success, show: (t) => success(t.success) },
         { name: 'Clients routed', by: (t) => t.sent, show: (t) => html`<${Share} of=${sent && t.sent / sent} colour=${colourOf(t.member)} text=${`${percent(sent ? t.sent / sent : 0)} · ${count(t.sent)}`} />` },

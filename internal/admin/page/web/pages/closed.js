@@ -71,7 +71,7 @@ export function ClosedSessions({ route }) {
  * @param {ClosedSession} s
  */
 function why(s) {
-  return html`${s.cause}
+  return html`${CLOSED_FIELDS.cause.values[s.cause] ?? s.cause}
     ${s.detail && s.detail !== s.reason && html`<small class="cause"><bdi>${s.detail}</bdi></small>`}
     ${s.reason && html`<span class="cause" data-test="reason">“<bdi>${s.reason}</bdi>”</span>`}`;
 }

@@ -1,7 +1,7 @@
 // The page on the wall: is all well, and if not, what to do.
 
 import { Fragment, html } from '../html.js';
-import { Alarm, Card, Dot, Empty, Events, For, Share, State, alarmKey, sentence } from '../parts.js';
+import { Alarm, Card, Dot, Empty, Events, For, Missing, Share, State, alarmKey, sentence } from '../parts.js';
 import { Chart, Range, Spark } from '../chart.js';
 import { byteRate, bytes, clock, count, delay, list, many, percent, rate } from '../format.js';
 import { colourOf, isConnected, live, nameOf, stateOf, total, useLive, worst } from '../live.js';
@@ -18,6 +18,7 @@ export function Overview() {
     ${cluster.alarms.length > 0 && html`
       <ul class="alarms" aria-label="Alarms" data-test="alarms">${cluster.alarms.slice(0, MOST).map((a) => html`<${Alarm} key=${alarmKey(a)} of=${a} />`)}
         ${cluster.alarms.length > MOST && html`<li><a href="#/events">${many(cluster.alarms.length - MOST, 'more alarm')}</a></li>`}</ul>`}
+    <${Missing} of=${uncounted(cluster.members)} />
     <${Figures} />
     <section aria-label="Members" class="tiles">${cluster.members.map((m) => html`<${Tile} key=${m.id} of=${m} />`)}</section>
     <${Card} title="History" tools=${html`<${Range} />`}>
@@ -68,6 +69,10 @@ function differences(members) {
     ${versions.length > 1 && html` · <a href="#/about">different versions: ${list(versions)}</a>`}
     ${configurations.size > 1 && html` · <a href="#/configuration?view=differences">configurations differ</a>`}`;
 }
+
+/** @param {{ id: string, state: string, silent?: string }[]} members */
+const uncounted = (members) => members.filter((m) => m.state === 'failed' || (m.silent && m.state !== 'left'))
+  .map((m) => ({ member: m.id, reason: 'the totals below lack its sessions and traffic' }));
 
 function Figures() {
   const { history, cluster } = useLive();

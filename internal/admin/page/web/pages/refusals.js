@@ -1,7 +1,7 @@
 // Clients that were turned away: why, and what would let them in.
 
 import { html } from '../html.js';
-import { Ago, At, Card, Empty, Find, Head, Member, Table, matches, sentence } from '../parts.js';
+import { Ago, At, Card, Empty, Find, Head, Member, Table, Unheard, matches, sentence } from '../parts.js';
 import { count, many } from '../format.js';
 import { useLive } from '../live.js';
 import { amend, to } from '../route.js';
@@ -18,6 +18,7 @@ export function Refusals({ route }) {
     <${Head} title="Refusals" note=${refusals.length ? `The last ${many(refusals.reduce((n, r) => n + (r.count || 1), 0), 'refused client')}` : 'Refused clients'}>
       <${Find} label="Reason, client or origin" value=${search} onFind=${(v) => amend(to('refusals', { find: v }))} />
     <//>
+    <${Unheard} />
     ${groups.length === 0 && html`<${Card}><${Empty} good=${!refusals.length}>${refusals.length ? html`Nothing matches. <a href="#/refusals">Show all</a>` : 'No client has been refused.'}<//><//>`}
     ${groups.length > 0 && html`
       <${Card} title="Reasons"><ul class="reasons" data-test="reasons">${groups.slice(0, 12).map((g) => html`
