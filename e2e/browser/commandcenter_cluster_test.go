@@ -34,6 +34,8 @@ type madeUp struct {
 	server  *admin.Server
 	calls   net.Listener
 
+	isShuttingDown atomic.Bool
+
 	mu       sync.Mutex
 	state    api.State
 	since    time.Time
@@ -171,7 +173,7 @@ func (m *madeUp) Self() api.Member {
 		ID: m.id(), Name: fmt.Sprintf("member-%d", m.index+1), Instance: fmt.Sprintf("%016x", m.began.UnixNano()), Self: true, State: m.state, Since: m.since,
 		Linked: true, Version: build.This().Release, Started: m.began, Sessions: f.Sessions, RTT: .00042,
 		Process: &api.Process{Host: fmt.Sprintf("gw-%d.example.com", m.index+1), PID: 2140 + m.index, Go: "go1.26.8", System: "linux/amd64", Config: "/etc/kzfast/member.xml", ConfigHash: "9f2c41d07a", Time: time.Now()},
-		Figures: f,
+		Figures: f, ShuttingDown: m.isShuttingDown.Load(),
 	}
 }
 

@@ -4,6 +4,7 @@ package browser
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 
 	"github.com/chromedp/chromedp"
@@ -45,5 +46,28 @@ func TestWithChromiumNamesKeepTheirCaseAndBadFiltersMatchNothing(t *testing.T) {
 	chrome.Until(t, ctx, chrome.Shows("main .trouble", "10"))
 	if n := chrome.CountElements(t, ctx, "[data-test=matched], [data-test=close-all], [data-test=sessions]"); n > 0 {
 		t.Errorf("%d elements show a result beside the error", n)
+	}
+}
+
+func TestWithChromiumViewsNameAFailedMemberAndAShutdownHasNoUndrain(t *testing.T) {
+	t.Parallel()
+	ctx := chrome.NewBrowser(t)
+	c, err := newMadeUpCluster(t.Context(), 3, 10)
+	if err != nil {
+		t.Fatal(err)
+	}
+	c.members[1].become(api.Failed)
+	c.members[2].become(api.Draining)
+	c.members[2].isShuttingDown.Store(true)
+	chrome.Do(t, ctx, "open the page", chromedp.EmulateViewport(1280, 900), chromedp.Navigate(newServiceAddress(t, c.members[0]).URL+"/ops/center/#/members"))
+	chrome.LogIn(t, ctx, "ann", chrome.MadeUpPassword)
+	chrome.Until(t, ctx, chrome.Shows("[data-test=members]", "shutting down"))
+	if n := chrome.CountElements(t, ctx, "[data-test=undrain]"); n > 0 {
+		t.Error("a member that is shutting down offers an undrain")
+	}
+	for _, view := range []string{"overview", "configuration?view=differences", "events", "sessions/closed", "refusals"} {
+		chrome.Do(t, ctx, "open "+view, chromedp.Evaluate[chromedp.Void](`void (location.hash = '#/`+view+`')`))
+		page := strings.FieldsFunc(view, func(r rune) bool { return r == '?' || r == '/' })[0]
+		chrome.Until(t, ctx, chrome.Shows("main[data-page="+page+"]", "member-2 is not included"))
 	}
 }
