@@ -189,7 +189,7 @@ func (m *localMembers) forward(rw http.ResponseWriter, r *http.Request) (problem
 	if socket == "" {
 		return &api.Problem{
 			Status: http.StatusServiceUnavailable, Title: "no member of this cluster is responding on this host",
-			Detail: "start one with “kzfast run” or your service manager, or run “kzfast commandcenter” where a member is running",
+			Detail: "start one with “kzfast run” or your service manager, or run “kzfast commandcenter” again where a member is running, also after a rollback",
 		}
 	}
 	proxy := httputil.ReverseProxy{

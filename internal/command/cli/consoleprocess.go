@@ -31,7 +31,8 @@ func startConsole(socket string, own bool) (l link, err error) {
 	if !own {
 		cmd.Args = append(cmd.Args, "--print")
 	}
-	cmd.Dir, cmd.SysProcAttr = "/", detached()
+	cmd.Dir = "/"
+	detach(cmd)
 	out, err := cmd.StdoutPipe()
 	if err != nil {
 		return l, err

@@ -5,6 +5,9 @@ package cli
 import (
 	"errors"
 	"io/fs"
+	"os"
+	"os/exec"
+	"strconv"
 	"syscall"
 )
 
@@ -24,5 +27,14 @@ func gone(pid int) bool { return errors.Is(syscall.Kill(pid, 0), syscall.ESRCH) 
 // terminate asks a process of this machine to shut down gracefully.
 func terminate(pid int) error { return syscall.Kill(pid, syscall.SIGTERM) }
 
-// detached makes a child process independent of this one's terminal and process group.
-func detached() *syscall.SysProcAttr { return &syscall.SysProcAttr{Setsid: true} }
+// detach makes cmd independent of this process's terminal and process group. It also keeps from cmd the descriptors that
+// this process has inherited, since a script may wait for such a lock or pipe to be closed.
+func detach(cmd *exec.Cmd) {
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
+	open, _ := os.ReadDir("/dev/fd") // Without that list, the descriptors are merely passed on.
+	for _, entry := range open {
+		if fd, err := strconv.Atoi(entry.Name()); err == nil && fd > syscall.Stderr {
+			syscall.CloseOnExec(fd)
+		}
+	}
+}

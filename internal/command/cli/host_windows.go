@@ -3,7 +3,7 @@ package cli
 import (
 	"errors"
 	"io/fs"
-	"syscall"
+	"os/exec"
 )
 
 const noGateway = "gateways do not run on Windows: connect to another machine with --url https://HOST:PORT --token-file FILE"
@@ -18,4 +18,4 @@ func gone(int) bool { return true }
 
 func terminate(int) error { return errors.ErrUnsupported }
 
-func detached() *syscall.SysProcAttr { return nil }
+func detach(*exec.Cmd) {}
