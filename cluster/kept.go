@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/internal/snapshot/inherit"
+	"github.com/kzfast/kzfast/internal/util/tasks"
 )
 
 // A Past is what a member was before a reload replaced its process. Types with Kept in
@@ -100,10 +101,7 @@ func (m *mux) awaitNone(ctx context.Context, timeout time.Duration, match func(*
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	for ctx.Err() == nil && m.hasStream(match) {
-		select {
-		case <-time.After(time.Millisecond):
-		case <-ctx.Done():
-		}
+		tasks.Pause(ctx, time.Millisecond)
 	}
 }
 

@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/memberlist"
+
+	"github.com/kzfast/kzfast/internal/util/tasks"
 )
 
 const (
@@ -150,10 +152,7 @@ func (s *sockets) accept(ln *net.TCPListener) {
 			s.log.Warn("cluster accept failed", "addr", ln.Addr().String(), "err", err)
 		}
 		pause = min(max(2*pause, 5*time.Millisecond), time.Second)
-		select {
-		case <-time.After(pause):
-		case <-s.ctx.Done():
-		}
+		tasks.Pause(s.ctx, pause)
 	}
 }
 

@@ -10,6 +10,7 @@ import (
 
 	"github.com/kzfast/kzfast/internal/upstream/outage"
 	"github.com/kzfast/kzfast/internal/util/monotonic"
+	"github.com/kzfast/kzfast/internal/util/tasks"
 )
 
 // A healthChecker marks the endpoints of a service down and up, and schedules the probes of the active pool. Its
@@ -191,10 +192,7 @@ func (h *healthChecker) run() {
 func (h *healthChecker) batchWakeups() {
 	const perEndpoint = 20 * time.Microsecond // far longer than scanning one endpoint takes, so that scans use little CPU
 	if n := len(h.pool().resolved.Load().candidates); n >= minIndexed {
-		select {
-		case <-h.ctx.Done():
-		case <-time.After(min(time.Duration(n)*perEndpoint, fastInterval)):
-		}
+		tasks.Pause(h.ctx, min(time.Duration(n)*perEndpoint, fastInterval))
 	}
 }
 

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"slices"
 	"time"
+
+	"github.com/kzfast/kzfast/internal/util/tasks"
 )
 
 var errReceived = errors.New("another member has supplied the certificate")
@@ -47,10 +49,8 @@ func (r *replica) elect(ctx context.Context, host string) error {
 		}
 		claimed = !slices.ContainsFunc(replies, func(a reply) bool { return a.claim != "" && a.claim < r.rank })
 		r.setClaim(host, claimed)
-		select {
-		case <-ctx.Done():
+		if !tasks.Pause(ctx, retryDelay) {
 			return ctx.Err()
-		case <-time.After(retryDelay):
 		}
 	}
 }

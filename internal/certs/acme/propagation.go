@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/kzfast/kzfast/internal/util/tasks"
 )
 
 const (
@@ -96,10 +98,8 @@ func (v dnsView) servers(ctx context.Context, name string) map[string]*net.Resol
 func (v dnsView) await(ctx context.Context, r txtRecord) error {
 	for name, server := range v.servers(ctx, r.FQDN) {
 		for !hasRecord(ctx, server, r) {
-			select {
-			case <-ctx.Done():
+			if !tasks.Pause(ctx, propagationPoll) {
 				return fmt.Errorf("%s has not returned the record", name)
-			case <-time.After(propagationPoll):
 			}
 		}
 	}

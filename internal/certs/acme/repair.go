@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"github.com/caddyserver/certmagic"
+
+	"github.com/kzfast/kzfast/internal/util/tasks"
 )
 
 // staleLock is how long a lock file must stay unchanged to count as abandoned. While it is held, certmagic rewrites it
@@ -24,10 +26,8 @@ func (s *storage) lockFile(ctx context.Context, name string) error {
 		return err
 	}
 	for s.isHeld(ctx, name) {
-		select {
-		case <-ctx.Done():
+		if !tasks.Pause(ctx, retryDelay) {
 			return ctx.Err()
-		case <-time.After(retryDelay):
 		}
 	}
 	return s.FileStorage.Lock(ctx, name)
@@ -77,10 +77,8 @@ func (s *storage) removeDamagedLock(ctx context.Context, name string) error {
 			s.replica.log.Warn("damaged lock file removed", "file", s.Filename(key))
 			return s.Delete(ctx, key)
 		}
-		select {
-		case <-ctx.Done():
+		if !tasks.Pause(ctx, retryDelay) {
 			return ctx.Err()
-		case <-time.After(retryDelay):
 		}
 		text, err := s.Load(ctx, key)
 		isDamaged = err == nil && bytes.Equal(text, first)

@@ -17,6 +17,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/kzfast/kzfast/internal/admin/api"
+	"github.com/kzfast/kzfast/internal/util/tasks"
 )
 
 // allLines is more than a gateway keeps.
@@ -73,9 +74,7 @@ func newLogs(o Options) *cobra.Command {
 func (t *talk) followOn(m api.Member, q url.Values, least slog.Level) error {
 	t.note("the log stream of %s ended: the member has stopped, or logs faster than this command reads; waiting for more", clean(m.Name))
 	for {
-		select {
-		case <-time.After(pollPause):
-		case <-t.ctx.Done():
+		if !tasks.Pause(t.ctx, pollPause) {
 			return nil
 		}
 		now, err := t.member(m.ID)

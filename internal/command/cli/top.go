@@ -12,6 +12,7 @@ import (
 
 	"github.com/kzfast/kzfast/internal/admin/api"
 	"github.com/kzfast/kzfast/internal/admin/selection"
+	"github.com/kzfast/kzfast/internal/util/tasks"
 )
 
 func newTop(o Options) *cobra.Command {
@@ -57,9 +58,7 @@ func (t *talk) once(s *screen) error {
 		}
 		s.take(m)
 		if len(s.look.before.Members) == 0 {
-			select {
-			case <-time.After(s.every):
-			case <-t.ctx.Done():
+			if !tasks.Pause(t.ctx, s.every) {
 				return t.ctx.Err()
 			}
 		}

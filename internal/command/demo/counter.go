@@ -13,6 +13,8 @@ import (
 
 	"github.com/gobwas/ws"
 	"github.com/gobwas/ws/wsutil"
+
+	"github.com/kzfast/kzfast/internal/util/tasks"
 )
 
 // A counter is the demo's backend. It echoes each message, prefixed with the number of messages from that client. The
@@ -99,10 +101,8 @@ func (c *counter) ServeHTTP(rw http.ResponseWriter, r *http.Request) {
 func (c *counter) feed(conn io.Writer) {
 	const interval = time.Second / 10
 	for n := int64(time.Since(c.began)/interval) + 1; ; n++ {
-		select {
-		case <-c.stopping.Done():
+		if !tasks.Pause(c.stopping, time.Until(c.began.Add(time.Duration(n)*interval))) {
 			return
-		case <-time.After(time.Until(c.began.Add(time.Duration(n) * interval))):
 		}
 		if wsutil.WriteServerText(conn, strconv.AppendInt(nil, n, 10)) != nil {
 			return

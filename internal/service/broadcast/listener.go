@@ -10,6 +10,7 @@ import (
 
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/upstream/outage"
+	"github.com/kzfast/kzfast/internal/util/tasks"
 	"github.com/kzfast/kzfast/internal/util/udp"
 	"github.com/kzfast/kzfast/wsproto"
 )
@@ -59,10 +60,7 @@ func (l *listener) run(ctx context.Context) {
 		if err := l.listen(ctx); err != nil && ctx.Err() == nil {
 			l.down.Refused(err)
 		}
-		select {
-		case <-ctx.Done():
-		case <-time.After(l.s.o.ReconnectDelay):
-		}
+		tasks.Pause(ctx, l.s.o.ReconnectDelay)
 	}
 }
 

@@ -42,12 +42,14 @@ func (g *Group) End() {
 // Pause waits for d, or until the group ends.
 func (g *Group) Pause(d time.Duration) { Pause(g.Ctx, d) }
 
-// Pause waits for d, or until ctx ends.
-func Pause(ctx context.Context, d time.Duration) {
+// Pause waits for d, or until ctx ends. It reports false if ctx has cut the wait short.
+func Pause(ctx context.Context, d time.Duration) bool {
 	t := time.NewTimer(d)
 	defer t.Stop()
 	select {
 	case <-t.C:
+		return true
 	case <-ctx.Done():
+		return false
 	}
 }
