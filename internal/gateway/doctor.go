@@ -145,10 +145,7 @@ func (d *doctor) checkNames(ctx context.Context) (list []api.Finding) {
 // the exit status of 'kzfast doctor'.
 func (d *doctor) checkNotes(context.Context) (list []api.Finding) {
 	for _, note := range check.Notes(d.cfg) {
-		text, remedy := note, ""
-		if i := strings.LastIndex(note, "; "); i >= 0 {
-			text, remedy = note[:i], note[i+len("; "):]
-		}
+		text, remedy, _ := strings.CutLast(note, "; ")
 		list = append(list, report.Finding(api.Info, remedy, "%s", text))
 	}
 	return list

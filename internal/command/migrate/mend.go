@@ -105,9 +105,6 @@ func refusal(f conf.Diagnostic, x *element) (k Kind, what, remedy string) {
 
 // reason splits what the loader says into the fault and its remedy.
 func reason(f conf.Diagnostic) (what, remedy string) {
-	i := strings.LastIndex(f.Text, "; ")
-	if i < 0 {
-		return f.Text, ""
-	}
-	return f.Text[:i], f.Text[i+2:]
+	what, remedy, _ = strings.CutLast(f.Text, "; ")
+	return what, remedy
 }

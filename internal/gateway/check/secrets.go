@@ -2,6 +2,7 @@ package check
 
 import (
 	"io/fs"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -36,10 +37,7 @@ func SecretFilesOf(cfg *conf.Config) *SecretFiles {
 
 // Candidates returns the sorted paths of the files that may be secret now. Some may not exist.
 func (l *SecretFiles) Candidates() []string {
-	var paths []string
-	for path := range l.named {
-		paths = append(paths, path)
-	}
+	paths := slices.Collect(maps.Keys(l.named))
 	for _, folder := range l.acmeFolders {
 		// Ignore errors: a folder that cannot be listed holds none of the gateway's keys.
 		_ = fs.WalkDir(os.DirFS(folder), ".", func(name string, e fs.DirEntry, err error) error {

@@ -19,12 +19,11 @@ package httpproxy
 
 import (
 	"cmp"
-	"crypto/rand"
-	"fmt"
 	"log/slog"
 	"net/netip"
 	"net/url"
 	"time"
+	"uuid"
 
 	"github.com/kzfast/kzfast/balance/outcomes"
 	"github.com/kzfast/kzfast/internal/httpproto/headers"
@@ -162,19 +161,12 @@ func New(o Options) *Handler {
 		o.Logger = slog.New(slog.DiscardHandler)
 	}
 	o.BufferUsage = cmp.Or(o.BufferUsage, new(BufferUsage))
-	h := &Handler{o: o, via: cmp.Or(o.Name, "kzfast") + "-" + uuid(), special: specialNames(&o)}
+	// The UUID distinguishes this handler from others in Via headers.
+	h := &Handler{o: o, via: cmp.Or(o.Name, "kzfast") + "-" + uuid.NewV4().String(), special: specialNames(&o)}
 	h.injected = headers.InjectedBy(o.OmitsForwarded).Without(o.Request)
 	h.addBackends(&o)
 	h.pools, h.idleBudget = make([]*idlePool, max(o.Loops, 1)), newServiceBudget(&h.o)
 	return h
-}
-
-// uuid returns a random UUID, which distinguishes this handler from others in Via headers.
-func uuid() string {
-	var b [16]byte
-	rand.Read(b[:])
-	b[6], b[8] = b[6]&0x0f|0x40, b[8]&0x3f|0x80
-	return fmt.Sprintf("%x-%x-%x-%x-%x", b[:4], b[4:6], b[6:8], b[8:10], b[10:])
 }
 
 // Start starts the health checks of the backends. Connections for requests are dialed on demand.

@@ -3,7 +3,6 @@ package httpproxy
 import (
 	"io"
 	"net/http"
-	"slices"
 	"strings"
 	"testing"
 
@@ -191,9 +190,6 @@ func TestLooped(t *testing.T) {
 		if got := h.isInVia([]byte("1.1 a, " + via)); got != want {
 			t.Errorf("named(%q) = %v, want %v", via, got, want)
 		}
-	}
-	if a, b := uuid(), uuid(); a == b || len(a) != 36 || !slices.Contains([]byte("89ab"), a[19]) || a[14] != '4' {
-		t.Errorf("uuid: got %s and %s", a, b)
 	}
 }
 
