@@ -44,7 +44,7 @@ const (
 )
 
 // sendsReceipts is the value of the ninth byte of an ack frame, and says that the sender supports delivery receipts.
-// If an ack lacks the byte, streams stop waiting for the receipts that the peer had offered.
+// Release 1.9.0 stops waiting for receipts if an ack lacks the byte.
 const sendsReceipts = 1
 
 const (

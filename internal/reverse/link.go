@@ -26,8 +26,6 @@ type link struct {
 	partial    []byte      // the start of an incomplete frame
 	maxPayload int
 
-	lacksReceipts bool // the peer's last ack shows that it does not support delivery receipts
-
 	replay   replayBuffer
 	received uint64 // total bytes of reliable frames received
 	ackSent  uint64 // the value of received in the last ack
@@ -245,7 +243,6 @@ func (k *link) dispatch(f frame) error {
 	case f.typ == typeAck && len(f.payload) >= 8:
 		err := k.replay.ack(binary.BigEndian.Uint64(f.payload))
 		k.rtt.acked(k.replay.acked, k.ticks)
-		k.lacksReceipts = len(f.payload) == 8
 		k.wakeBlocked()
 		return err
 	case f.typ < typeBind:

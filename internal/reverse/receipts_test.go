@@ -14,7 +14,6 @@ func TestAReceiptIsPendingUntilItComes(t *testing.T) {
 		isPending, fails bool
 	}{
 		"a receipt":        {next: frame{typ: typeReceipt}},
-		"an ack of 1.6.0":  {next: frame{typ: typeAck, payload: make([]byte, 8)}},
 		"an ack":           {next: frame{typ: typeAck, payload: []byte{8: sendsReceipts}}, isPending: true},
 		"an orderly close": {next: frame{typ: typeClose}, isPending: true, fails: true},
 		"a reset":          {next: frame{typ: typeClose, payload: []byte{closedByReset}}, isPending: true, fails: true},

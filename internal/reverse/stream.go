@@ -227,7 +227,6 @@ func (s *stream) IsPeerClosed() bool { return s.peerClosed }
 
 // IsPending implements [transport.Receipts].
 func (s *stream) IsPending() bool {
-	s.owesReceipt = s.owesReceipt && !s.link.lacksReceipts
 	if s.owesReceipt && s.peerClosed && s.conn.Finished() {
 		s.conn.Fail(syscall.EPIPE)
 	}
