@@ -24,7 +24,6 @@ import (
 type guard struct {
 	realm   *realm
 	clients *Cache // of all members; nil if none is known
-	service string // by name
 	chain   func(front.Client) []*x509.Certificate
 	Timeout time.Duration // session-timeout; 0: none
 	roles   []string
@@ -45,7 +44,7 @@ func (l *Logins) NewGuard(c *conf.Service) (*guard, error) {
 		return nil, fmt.Errorf("realm %q: %w", c.Realm.Name, err)
 	}
 	made := &guard{
-		realm: realm, clients: l.Clients, service: c.Name, chain: l.chain, Timeout: c.Realm.SessionTimeout, roles: c.RequireRoles, manages: c.Type == "management.snmp",
+		realm: realm, clients: l.Clients, chain: l.chain, Timeout: c.Realm.SessionTimeout, roles: c.RequireRoles, manages: c.Type == "management.snmp",
 		headers: c.Realm.Headers, params: c.Realm.QueryParams, cookies: c.Realm.Cookies,
 		tokenMarker: c.Realm.Subprotocol,
 	}

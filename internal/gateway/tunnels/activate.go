@@ -58,7 +58,7 @@ func (t *Tunnels) Activate(old *Tunnels) {
 			continue
 		}
 		for i, n := range before.names {
-			running[o.names[i]], t.names[n.Addr] = n, outerName{n, o}
+			running[o.names[i]], t.names[n.Addr] = n, n
 		}
 		o.Outer, o.names = before.Outer, before.names
 	}

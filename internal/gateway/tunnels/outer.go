@@ -19,17 +19,12 @@ type outer struct {
 	names          []*reverse.OuterName
 }
 
-type outerName struct {
-	*reverse.OuterName
-	outer *outer
-}
-
 func (t *Tunnels) addOuter(m *conf.Meeting) {
 	o := &outer{conf: m}
 	for _, r := range m.Names {
 		n := &reverse.OuterName{From: r.From, Certificate: r.Certificate, Timeout: r.Timeout}
 		initName(&n.Name, r)
-		o.names, t.names[n.Addr] = append(o.names, n), outerName{n, o}
+		o.names, t.names[n.Addr] = append(o.names, n), n
 	}
 	t.outers = append(t.outers, o)
 }
@@ -38,7 +33,7 @@ func (t *Tunnels) addOuter(m *conf.Meeting) {
 func (t *Tunnels) namesOf(s *conf.Service) (names []*reverse.OuterName, all bool) {
 	for _, u := range s.Connects {
 		if n, ok := t.names[engine.PipeAddr(s.Carrier(u).URI.Host)]; ok {
-			names = append(names, n.OuterName)
+			names = append(names, n)
 		}
 	}
 	return names, len(names) > 0 && len(names) == len(s.Connects)

@@ -38,15 +38,15 @@ type Tunnels struct {
 	Options
 	outers  []*outer
 	inners  []*inner
-	names   map[netip.AddrPort]outerName // by pipe address
-	changed chan struct{}                // signaled when a name gains its first tunnel or loses its last
-	settled atomic.Bool                  // false after a reload until the tunnels are restored
+	names   map[netip.AddrPort]*reverse.OuterName // by pipe address
+	changed chan struct{}                         // signaled when a name gains its first tunnel or loses its last
+	settled atomic.Bool                           // false after a reload until the tunnels are restored
 }
 
 // New builds the tunnels of a configuration, without connecting any. Call it before building the services that use
 // tunnels.
 func New(o Options) (*Tunnels, error) {
-	t := &Tunnels{Options: o, names: make(map[netip.AddrPort]outerName), changed: make(chan struct{}, 1)}
+	t := &Tunnels{Options: o, names: make(map[netip.AddrPort]*reverse.OuterName), changed: make(chan struct{}, 1)}
 	t.settled.Store(!o.Listeners.Continued)
 	for _, m := range o.Config.Meetings {
 		if m.Service != nil {
