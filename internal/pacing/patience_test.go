@@ -12,7 +12,7 @@ func TestPatientSemaphoreKeepsItsOrderUntilAClientGivesUp(t *testing.T) {
 		s, served := NewPatientSemaphore(0), make(chan int)
 		for i := range 5 {
 			go func() {
-				if s.Acquire(t.Context()) == nil {
+				if s.AcquireUnless(t.Context().Done(), nil) {
 					served <- i
 				}
 			}()
@@ -21,7 +21,7 @@ func TestPatientSemaphoreKeepsItsOrderUntilAClientGivesUp(t *testing.T) {
 		giveUpAfter := func(d time.Duration) {
 			ctx, cancel := context.WithTimeout(t.Context(), d)
 			defer cancel()
-			_ = s.Acquire(ctx)
+			s.AcquireUnless(ctx.Done(), nil)
 		}
 		wantNext := func(when string, want int) {
 			s.Release()

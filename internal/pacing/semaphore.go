@@ -1,7 +1,6 @@
 package pacing
 
 import (
-	"context"
 	"sync"
 	"time"
 )
@@ -24,15 +23,7 @@ func NewPatientSemaphore(n int) *Semaphore {
 	return s
 }
 
-// Acquire waits for a slot, which the caller must release. If ctx ends first, it returns the error of ctx.
-func (s *Semaphore) Acquire(ctx context.Context) error {
-	if s.AcquireUnless(ctx.Done(), nil) {
-		return nil
-	}
-	return ctx.Err()
-}
-
-// AcquireUnless is like Acquire, but stops waiting when canceled is closed. It reports whether the caller got a slot.
+// AcquireUnless waits for a slot until canceled is closed. It reports whether the caller got a slot, which it must release.
 //
 // halfClosed may be nil. The caller closes it if the client has probably given up but must still be served, as after a
 // half-close.
@@ -87,11 +78,4 @@ func (s *Semaphore) Release() {
 		return
 	}
 	close(s.waiters.Pop())
-}
-
-// Waiting returns the number of waiting goroutines, and how long the oldest has waited.
-func (s *Semaphore) Waiting() (n int, delay time.Duration) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.waiters.Len(), s.waiters.Delay()
 }

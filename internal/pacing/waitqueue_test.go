@@ -49,7 +49,7 @@ func TestSemaphoreKeepsGoodputUnderOverload(t *testing.T) {
 			clients.Go(func() {
 				ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 				defer cancel()
-				if s.Acquire(ctx) != nil {
+				if !s.AcquireUnless(ctx.Done(), nil) {
 					return
 				}
 				defer s.Release()
@@ -61,7 +61,7 @@ func TestSemaphoreKeepsGoodputUnderOverload(t *testing.T) {
 			time.Sleep(time.Second / 250)
 		}
 		clients.Wait()
-		if waiting, _ := s.Waiting(); inTime.Load() < seconds*capacity*95/100 || waiting != 0 || s.free != slots {
+		if waiting := s.waiters.Len(); inTime.Load() < seconds*capacity*95/100 || waiting != 0 || s.free != slots {
 			t.Errorf("%d of %d possible clients were served in time; %d wait, %d slots are free", inTime.Load(), seconds*capacity, waiting, s.free)
 		}
 	})

@@ -34,7 +34,7 @@ func oldestFirst(_ *testing.T, server *Server) Attempt {
 func newestFirst(_ *testing.T, server *Server) Attempt {
 	slots := pacing.NewSemaphore(2)
 	return func(ctx context.Context) bool {
-		if slots.Acquire(ctx) != nil {
+		if !slots.AcquireUnless(ctx.Done(), nil) {
 			return false
 		}
 		defer slots.Release()
