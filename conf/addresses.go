@@ -91,7 +91,7 @@ func (b Bind) Resolve(r Resolver) ([]netip.AddrPort, error) {
 		return nil, nil
 	}
 	if b.Iface == "" && b.Host == "" {
-		return withPort([]netip.Addr{netip.IPv4Unspecified(), netip.IPv6Unspecified()}, b.Port), nil
+		return WithPort([]netip.Addr{netip.IPv4Unspecified(), netip.IPv6Unspecified()}, b.Port), nil
 	}
 	addrs, err := resolve(r, b.Host, b.Iface)
 	if err == nil && b.IsOwnName() {
@@ -99,17 +99,18 @@ func (b Bind) Resolve(r Resolver) ([]netip.AddrPort, error) {
 	} else if err == nil && b.Option != "" && b.Iface == "" {
 		addrs = addrs[:1]
 	}
-	return withPort(addrs, b.Port), err
+	return WithPort(addrs, b.Port), err
 }
 
 // Resolve gives the addresses behind a connect URI, in the order to try them.
 // It may block on name servers.
 func (u URI) Resolve(r Resolver) ([]netip.AddrPort, error) {
 	addrs, err := resolve(r, u.Host, u.Iface)
-	return withPort(addrs, u.Port), err
+	return WithPort(addrs, u.Port), err
 }
 
-func withPort(addrs []netip.Addr, port int) []netip.AddrPort {
+// WithPort returns the addresses, each with the given port.
+func WithPort(addrs []netip.Addr, port int) []netip.AddrPort {
 	var out []netip.AddrPort
 	for _, a := range addrs {
 		out = append(out, netip.AddrPortFrom(a, uint16(port)))

@@ -50,7 +50,7 @@ func (d *Dialer) Addrs(c *conf.Service, connect conf.URI) func() []netip.AddrPor
 		n = d.Names.Hold(u.Host)
 		d.held[u.Host] = n
 	}
-	return func() []netip.AddrPort { return withPort(n.Addrs(), u.Port) }
+	return func() []netip.AddrPort { return conf.WithPort(n.Addrs(), u.Port) }
 }
 
 // Close unpins the backends' host names in the DNS cache, which may then evict those that no other configuration uses.
@@ -70,7 +70,7 @@ func (d *Dialer) resolve(c *conf.Service, to conf.URI) []netip.AddrPort {
 	ctx, cancel := runclock.WithTimeout(d.Tasks.Ctx, resolver.NewNameTimeout)
 	defer cancel()
 	addrs, _ := d.Names.Lookup(ctx, u.Host) // Without addresses, the client gets an error.
-	return withPort(addrs, u.Port)
+	return conf.WithPort(addrs, u.Port)
 }
 
 // fixedAddrs returns the addresses of a URI that needs no DNS lookup: a pipe, a Unix socket, an IP address or a network
@@ -82,19 +82,12 @@ func fixedAddrs(u conf.URI) (addrs []netip.AddrPort, ok bool) {
 	case u.Socket != "":
 		return []netip.AddrPort{unixsock.Addr(u.Socket)}, true
 	case literal:
-		return withPort([]netip.Addr{ip}, u.Port), true
+		return conf.WithPort([]netip.Addr{ip}, u.Port), true
 	case u.Iface != "":
 		addrs, _ = u.Resolve(conf.SystemResolver{}) // Without addresses, clients get an error.
 		return addrs, true
 	}
 	return nil, false
-}
-
-func withPort(ips []netip.Addr, port int) (list []netip.AddrPort) {
-	for _, ip := range ips {
-		list = append(list, netip.AddrPortFrom(ip, uint16(port)))
-	}
-	return list
 }
 
 // Address returns the address of a host, which may be a name. If the name is not resolved yet, it reports false and

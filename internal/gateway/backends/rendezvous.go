@@ -63,7 +63,7 @@ func (m *Rendezvous) Addrs(address string) (at []netip.AddrPort, pending bool) {
 		return []netip.AddrPort{netip.AddrPortFrom(ip, uint16(port))}, false
 	}
 	ips, settled := m.d.Names.Cached(host)
-	return withPort(ips, int(port)), !settled
+	return conf.WithPort(ips, int(port)), !settled
 }
 
 // maxTLSHosts limits the cache of TLS settings, because outer gateways choose the host names.
