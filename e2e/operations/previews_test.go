@@ -3,9 +3,11 @@
 package operations
 
 import (
+	"bufio"
 	"encoding/json"
 	"io"
 	"net"
+	"net/http"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -89,4 +91,58 @@ func TestDrainChecksTheReplacement(t *testing.T) {
 	if n := connections.Load(); n > 0 {
 		t.Errorf("the TCP standby got %d connections without a client", n)
 	}
+}
+
+func TestDrainDoesNotTrustABrokenStandby(t *testing.T) {
+	t.Parallel()
+	r := harness.NewRig(t, 1)
+	ip := r.Network + ".240"
+	primary := harness.NewReplica(t, ip, "primary")
+	cases := []struct{ name, response, finding string }{
+		{"drops", "", "closed it without a complete response"},
+		{"ssh", "SSH-2.0-x\r\n", "SSH-2.0-x"},
+		{"fails", "HTTP/1.1 503 No\r\n\r\n", "it responded with 503"},
+		{"works", "HTTP/1.1 426 No\r\n\r\n", "(responds)"},
+	}
+	var services strings.Builder
+	for _, c := range cases {
+		standby := harness.NewServer(t, ip, func(conn net.Conn) {
+			_, _ = http.ReadRequest(bufio.NewReader(conn))
+			_, _ = io.WriteString(conn, c.response)
+			_ = conn.Close()
+		})
+		services.WriteString(harness.Svc(c.name, "proxy", "ws", "/"+c.name, harness.Elements("connect", "ws://"+primary.Addr, "connect", "ws://"+standby.Addr), ""))
+	}
+	m := r.Run(0, services.String())
+	for _, c := range cases {
+		verdict := "no other backend that is known to work"
+		if c.name == "works" {
+			verdict = "still has"
+		}
+		wantOutput(t, m, "drain --dry-run --backend "+primary.Addr+" --service "+c.name, 0, verdict, c.finding)
+		said, _ := m.Operates("services", "--backends", c.name)
+		if wasProven := strings.Count(said, "tried it lately") == 1; wasProven != (c.name == "works") || strings.Contains(said, " down ") {
+			t.Errorf("after the check of %s: %s", c.name, said)
+		}
+	}
+}
+
+func TestReloadSaysWhatClientsLose(t *testing.T) {
+	t.Parallel()
+	r := harness.NewRig(t, 1)
+	a, b := harness.NewReplica(t, r.Network+".240", "a"), harness.NewReplica(t, r.Network+".240", "b")
+	site := func(name string, connects ...string) string {
+		return harness.Svc(name, "http.proxy", "http", "/"+name, harness.Elements(connects...), "")
+	}
+	onlyA, onlyB := []string{"connect", "http://" + a.Addr}, []string{"connect", "http://" + b.Addr}
+	m := r.Run(0, site("app", append(onlyA, onlyB...)...)+site("old", onlyB...))
+	wantOutput(t, m, "drain --backend "+a.Addr, 0)
+
+	r.WriteConfig(m, site("app", onlyA...)+site("new", onlyA...))
+	const warning = " has only drained backends"
+	wantOutput(t, m, "reload --dry-run", 0, "service app"+warning, "service new"+warning)
+	wantOutput(t, m, "reload", 0, "service app"+warning, "service new"+warning, "removed service: old")
+
+	r.WriteConfig(m, "")
+	wantOutput(t, m, "reload", 0, "removed service: app", "no longer served: tcp ")
 }

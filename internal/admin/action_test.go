@@ -72,3 +72,21 @@ func TestLoopbackBackendOfAnotherHost(t *testing.T) {
 		}
 	})
 }
+
+func TestActionsRefuseWhatTheyWouldIgnore(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		g := newRig(t, 1, func(g *rig) { g.members[0].have(2) })
+		for _, request := range []string{
+			`POST sessions/close?dryRun=true {"max":5}`,
+			`POST sessions/close?member=self;dryRun=true {"max":5}`,
+			`POST sessions/close {"filter":["service~"]}`,
+			`POST sessions/close {"filter":["user!="]}`,
+			`POST members/self/reload?dryRun=true {}`,
+			`POST preview/members/self/drain?deadline=1s {}`,
+		} {
+			if code := g.request(request, nil).Code; code != http.StatusBadRequest {
+				t.Errorf("%s: status %d, want 400", request, code)
+			}
+		}
+	})
+}

@@ -69,6 +69,10 @@ func (s *Server) handler() http.Handler {
 				api.Refuse(rw, err)
 				return
 			}
+			if err := checkParameters(e, r); err != nil {
+				api.Refuse(rw, err)
+				return
+			}
 			v, err := e.answer(r)
 			if err != nil {
 				api.Refuse(rw, err)

@@ -123,7 +123,7 @@ func (s sessions) closeOne(r *http.Request) (any, error) {
 		return nil, err
 	}
 	filters := r.URL.Query()["filter"]
-	if _, err := selection.Parse(filters, time.Now()); err != nil {
+	if err := selection.CheckForClosing(filters); err != nil {
 		return nil, err
 	}
 	find := func() ([]uint32, error) {
@@ -160,7 +160,7 @@ const mayReconnect = "closing a session does not keep its client from reconnecti
 
 // closeAll asks one member after the other, so that there are never more than max.
 func (s sessions) closeAll(r *http.Request, c closing) (any, error) {
-	if _, err := selection.Parse(c.Filter, time.Now()); err != nil {
+	if err := selection.CheckForClosing(c.Filter); err != nil {
 		return nil, err
 	}
 	self, others, err := s.scope(r, "all")

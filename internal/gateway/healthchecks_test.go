@@ -58,6 +58,9 @@ func TestFailingProbeAndServedClientsAreBothVisible(t *testing.T) {
 			if b := s.BackEnds[0]; s.Health != api.Impaired || b.State != "down" || !strings.Contains(b.Reason, "still serves") || g.gauge(metrics.UpstreamUp) != 0 {
 				t.Errorf("%+v, up: %v", s, g.gauge(metrics.UpstreamUp))
 			}
+			if !strings.Contains(strings.Join(s.Troubles, "\n"), "no backend passes its health check, but clients are still served") {
+				t.Errorf("the troubles do not say why the service is only impaired: %q", s.Troubles)
+			}
 			backend.healthy.Store(true)
 			eventually(t, "the backend to be up", func() bool { return g.gauge(metrics.UpstreamUp) == 1 })
 			g.wantTrouble(t, "")

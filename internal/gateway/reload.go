@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"slices"
 	"time"
 
 	"github.com/kzfast/kzfast/conf"
@@ -67,12 +68,14 @@ func (r *Reload) Commit(number int64) (*Gateway, error) {
 	g := r.next
 	g.management.Changes.Lock() // Operators' commands wait, and then go to the new generation.
 	defer g.management.Changes.Unlock()
+	removed, abandoned := dryrun.Removals(r.old.forDryRun().Plan(), g.forDryRun().Plan())
 	result, err := r.commit()
 	if err != nil {
 		r.Discard()
 		return nil, err
 	}
 	result.Number, result.From, result.To = number, g.opts.Version, g.opts.Version
+	result.Removed, result.Abandoned = removed, abandoned
 	g.reportReload(result)
 	g.bulletin.LogStarted(g.process.Loaded, r.old.bulletin) // Scripts wait for the last line that this prints.
 	return g, nil
@@ -161,7 +164,11 @@ func (g *Gateway) reportReload(r api.Reload) {
 		if n := g.cfg.Skipped; n > 0 {
 			r.Text += fmt.Sprintf("; %d element(s) of the configuration without effect, see kzfast check", n)
 		}
-		r.Warnings = g.cfg.Warnings()
+		r.Warnings = slices.Clone(g.cfg.Warnings())
+		running := g.forDryRun()
+		for _, text := range dryrun.DrainWarnings(running, running.Plan()) {
+			r.Warnings = append(r.Warnings, "warning: "+text)
+		}
 		g.report.Reloaded(r.Text)
 		g.report.ConfigWarnings(r.Warnings)
 	}

@@ -28,7 +28,7 @@ import (
 func (g *Gateway) forDryRun() *dryrun.Generation {
 	return &dryrun.Generation{
 		Config: g.cfg, Release: g.opts.Version, Services: g.services.catalog, Listeners: g.listeners, Workers: g.traffic.Sessions,
-		Tunnels: g.tunnels, Certificates: g.stores.Keys, ClusterPort: members.Port{Members: g.members},
+		Tunnels: g.tunnels, Certificates: g.stores.Keys, ClusterPort: members.Port{Members: g.members}, Drains: g.backendDrains,
 	}
 }
 
@@ -96,7 +96,7 @@ func (g *Gateway) restoreConnections() {
 	}
 	result, ok := upgrade.Restore(g.forUpgrade(), o, g.before)
 	if ok {
-		result.To = g.opts.Version
+		result.To, result.Removed = g.opts.Version, dryrun.RemovedSince(g.before.Routes, g.forDryRun().Plan())
 		g.reportReload(result)
 	}
 }

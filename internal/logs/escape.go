@@ -1,6 +1,8 @@
 package logs
 
 import (
+	"bytes"
+	"io"
 	"strconv"
 	"unicode"
 	"unicode/utf8"
@@ -14,7 +16,7 @@ func appendTextString(dst, s []byte) []byte {
 	return appendQuoted(dst, s, appendGoChar)
 }
 
-// appendJSONString appends s as slog's JSON handler does.
+// appendJSONString appends s as slog's JSON handler does behind a [controlEscaper].
 func appendJSONString(dst, s []byte) []byte { return appendQuoted(dst, s, appendJSONChar) }
 
 // isBare reports whether s can appear in a text line without quotes.
@@ -71,8 +73,38 @@ func appendJSONChar(dst []byte, c rune, first byte, valid bool) []byte {
 		return append(dst, `\r`...)
 	case c == '\t':
 		return append(dst, `\t`...)
-	case c < ' ', c == '\u2028', c == '\u2029', !valid: // JavaScript treats U+2028 and U+2029 as line ends
-		return append(dst, '\\', 'u', hexDigits[c>>12], hexDigits[c>>8&15], hexDigits[c>>4&15], hexDigits[c&15])
+	case c < ' ', isRawControl(c), c == '\u2028', c == '\u2029', !valid: // JavaScript treats U+2028 and U+2029 as line ends
+		return appendUnicodeEscape(dst, c)
 	}
 	return utf8.AppendRune(dst, c)
+}
+
+func appendUnicodeEscape(dst []byte, c rune) []byte {
+	return append(dst, '\\', 'u', hexDigits[c>>12], hexDigits[c>>8&15], hexDigits[c>>4&15], hexDigits[c&15])
+}
+
+// isRawControl reports whether c is a control character that JSON allows unescaped, but a terminal would act on.
+func isRawControl(c rune) bool {
+	return c >= '\x7f' && (unicode.IsControl(c) || unicode.Is(unicode.Bidi_Control, c))
+}
+
+// A controlEscaper passes on whole lines of JSON, with the control characters escaped that slog leaves raw.
+type controlEscaper struct{ out io.Writer }
+
+func (w controlEscaper) Write(line []byte) (int, error) {
+	if !bytes.ContainsFunc(line, isRawControl) {
+		return w.out.Write(line)
+	}
+	var escaped []byte
+	for _, c := range string(line) {
+		if isRawControl(c) {
+			escaped = appendUnicodeEscape(escaped, c)
+		} else {
+			escaped = utf8.AppendRune(escaped, c)
+		}
+	}
+	if _, err := w.out.Write(escaped); err != nil {
+		return 0, err
+	}
+	return len(line), nil
 }

@@ -11,7 +11,7 @@ const stamp = "2006-01-02T15:04:05.000Z07:00"
 // jsonHandler returns a handler that writes one JSON object per line, with the field names in docs/monitoring.md. The
 // time and the component are each written under two names, since programs look for either.
 func jsonHandler(w io.Writer) slog.Handler {
-	return slog.NewJSONHandler(w, &slog.HandlerOptions{Level: slog.LevelDebug, ReplaceAttr: func(groups []string, a slog.Attr) slog.Attr {
+	return slog.NewJSONHandler(controlEscaper{w}, &slog.HandlerOptions{Level: slog.LevelDebug, ReplaceAttr: func(groups []string, a slog.Attr) slog.Attr {
 		switch kind := a.Value.Kind(); {
 		case len(groups) > 0:
 		case a.Key == slog.TimeKey && kind == slog.KindTime:

@@ -9,9 +9,9 @@ import (
 	"github.com/kzfast/kzfast/internal/util/buffers"
 )
 
-// An AccessLog writes one line per record, byte for byte as slog's text or JSON handler would. It bypasses slog because
-// event loops log every request, and slog would take a sixth of the CPU time of a proxied request. An AccessLog is safe
-// for any goroutine.
+// An AccessLog writes one line per record, as slog's text or JSON handler would, but with all control characters
+// escaped. It bypasses slog because event loops log every request, and slog would take a sixth of the CPU time of a
+// proxied request. An AccessLog is safe for any goroutine.
 type AccessLog struct {
 	out  io.Writer
 	json bool

@@ -15,7 +15,7 @@ import (
 	"github.com/kzfast/kzfast/internal/testutil/testkit"
 )
 
-// slogHandler is what wrote the access log in the released versions.
+// slogHandler is what wrote the access log in the released versions, except that it escapes all controls in JSON.
 func slogHandler(w io.Writer, json bool) slog.Handler {
 	options := &slog.HandlerOptions{ReplaceAttr: func(_ []string, a slog.Attr) slog.Attr {
 		switch a.Key {
@@ -27,7 +27,7 @@ func slogHandler(w io.Writer, json bool) slog.Handler {
 		return a
 	}}
 	if json {
-		return slog.NewJSONHandler(w, options)
+		return slog.NewJSONHandler(controlEscaper{w}, options)
 	}
 	return slog.NewTextHandler(w, options)
 }
@@ -40,6 +40,16 @@ func TestInvalidByteIsEscapedInJSON(t *testing.T) {
 	NewAccessLog(&got, true).Begin(time.Now(), "\xff").End()
 	if want := `"msg":"\ufffd"`; !strings.Contains(got.String(), want) {
 		t.Errorf("got %q, want %q in it", &got, want)
+	}
+}
+
+func TestControlsAreEscapedInJSON(t *testing.T) {
+	const text, want = "é\u009b\x7f\u202e", `"msg":"é\u009b\u007f\u202e"`
+	var got bytes.Buffer
+	NewAccessLog(&got, true).Begin(time.Now(), text).End()
+	slog.New(jsonHandler(&got)).Info(text)
+	if strings.Count(got.String(), want) != 2 {
+		t.Errorf("got %q, want %q in both lines", &got, want)
 	}
 }
 

@@ -123,6 +123,12 @@ func (b *Backend) Check(ctx context.Context, timeout time.Duration) (failures ma
 // maxVerified is how many addresses of one backend [Backend.Verify] probes.
 const maxVerified = 16
 
+type verificationKey struct{}
+
+// IsVerification reports whether ctx is that of a probe by [Backend.Verify]. Such a probe should pass only if the
+// response shows that the server works, and may be strict, since a bad response marks nothing down.
+func IsVerification(ctx context.Context) bool { return ctx.Value(verificationKey{}) != nil }
+
 // Verify probes endpoints of the backend in parallel, and returns the results. A probe that has not ended when ctx is
 // done fails with [ErrNoResponse]. Only successes and errors for which [IsAbsent] is true are recorded, so a slow server
 // stays in rotation.
@@ -130,6 +136,7 @@ func (b *Backend) Verify(ctx context.Context, endpoints []*Endpoint) map[*Endpoi
 	if !b.canVerify() {
 		return nil
 	}
+	ctx = context.WithValue(ctx, verificationKey{}, true)
 	endpoints = endpoints[:min(len(endpoints), maxVerified)]
 	h, probed := &b.pool.health, make([]probeResult, len(endpoints))
 	var probes sync.WaitGroup

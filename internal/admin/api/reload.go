@@ -24,8 +24,12 @@ type Reload struct {
 	To     string         `json:"to,omitempty"`     // and of the one that runs now
 	Check  string         `json:"check,omitempty"`  // what 'kzfast check' says, if that is why it was refused
 
-	// Warnings has the warnings and notes of 'kzfast check' for the new configuration, one line each.
+	// Warnings has the warnings and notes of 'kzfast check' for the new configuration, one line each. After a
+	// reload, it also names the services that have only drained backends.
 	Warnings []string `json:"warnings,omitempty"`
+
+	Removed   []string `json:"removed,omitempty"`   // services that the reload has removed
+	Abandoned []string `json:"abandoned,omitempty"` // addresses at which nothing listens any more; only of an InPlace reload
 
 	Forecast *Forecast `json:"forecast,omitempty"` // of a dry run
 }
@@ -90,7 +94,7 @@ type Forecast struct {
 	Services  []ServiceForecast `json:"services"`
 	Opened    []string          `json:"opened,omitempty"`    // addresses that would be new
 	Abandoned []string          `json:"abandoned,omitempty"` // addresses that nothing would listen at any more
-	Warnings  []string          `json:"warnings,omitempty"`  // about what would fail only later
+	Warnings  []string          `json:"warnings,omitempty"`  // about drained services, and what would fail only later
 }
 
 // A ServiceForecast is what a reload would do to a service and its conversations.

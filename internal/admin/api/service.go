@@ -67,7 +67,7 @@ type Health string
 // What is not well.
 const (
 	Impaired Health = "impaired" // a back end fails, or keeps clients waiting
-	Failing  Health = "failing"  // all do: clients are turned away
+	Failing  Health = "failing"  // no backend takes clients, not even as a last resort
 )
 
 // Condition is the state of a service in a word for people.

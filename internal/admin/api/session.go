@@ -82,3 +82,9 @@ func (c *ClosedSession) Session() Session {
 func SortClosed(list []ClosedSession) {
 	slices.SortStableFunc(list, func(a, b ClosedSession) int { return b.Closed.Compare(a.Closed) })
 }
+
+// Closers and Causes list the values of the fields ClosedBy and Cause of a [ClosedSession].
+var (
+	Closers = []string{"client", "backend", "gateway", "member", "unknown"}
+	Causes  = []string{"closed", "lost", "protocol", "unreachable", "idle", "error", "drain", "kicked", "limit", "slow", "auth"}
+)

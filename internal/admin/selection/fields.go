@@ -40,6 +40,8 @@ type field struct {
 	moment  func(*api.Session) time.Time
 	span    func(*api.Session) time.Time // the field is the time that has passed since then
 	address func(*api.Session) netip.AddrPort
+
+	values []string // all values of a text, if there is a fixed set
 }
 
 // A fieldSet holds the fields of one kind of session.
@@ -70,8 +72,8 @@ var fields = fieldSet{
 // closedFields adds the fields that say how a session has ended.
 var closedFields = slices.Concat(fields, fieldSet{
 	{name: "closed", moment: func(s *api.Session) time.Time { return s.Ended.Closed }},
-	{name: "closedBy", text: func(s *api.Session) string { return s.Ended.ClosedBy }},
-	{name: "cause", text: func(s *api.Session) string { return s.Ended.Cause }},
+	{name: "closedBy", text: func(s *api.Session) string { return s.Ended.ClosedBy }, values: api.Closers},
+	{name: "cause", text: func(s *api.Session) string { return s.Ended.Cause }, values: api.Causes},
 	{name: "code", number: func(s *api.Session) uint64 { return uint64(s.Ended.Code) }},
 	{name: "codeUnknown", flag: func(s *api.Session) bool { return s.Ended.CodeUnknown }},
 	{name: "reason", text: func(s *api.Session) string { return s.Ended.Reason }},

@@ -39,6 +39,29 @@ func ParseClosed(texts []string, now time.Time) (Filters, error) {
 	return closedFields.parse(texts, now)
 }
 
+// CheckForClosing returns an error unless texts are valid filters that compare with no empty value. An empty value is
+// usually an unset shell variable, and may select every session.
+func CheckForClosing(texts []string) error {
+	if _, err := Parse(texts, time.Now()); err != nil {
+		return err
+	}
+	for _, text := range texts {
+		if name, rest := cutName(text); slices.Contains(comparisons, rest) {
+			return &api.Problem{
+				Status: http.StatusBadRequest, Title: fmt.Sprintf("filter %q has no value", text),
+				Detail: fmt.Sprintf("give one, or write %s? for sessions that have any, or !%[1]s for those that have none", name),
+			}
+		}
+	}
+	return nil
+}
+
+// cutName splits a filter after the name of its field.
+func cutName(text string) (name, rest string) {
+	rest = strings.TrimLeftFunc(text, func(r rune) bool { return 'a' <= r && r <= 'z' || 'A' <= r && r <= 'Z' })
+	return text[:len(text)-len(rest)], rest
+}
+
 func (set fieldSet) parse(texts []string, now time.Time) (Filters, error) {
 	if len(texts) > maxFilters {
 		return Filters{}, &api.Problem{Status: http.StatusBadRequest, Title: fmt.Sprintf("more than %d filters", maxFilters)}
@@ -83,19 +106,16 @@ func (set fieldSet) parseFilter(text string, now time.Time) (filter, error) {
 		}
 		return func(s *api.Session) bool { return !f.isSet(s) }, nil
 	}
-	end := strings.IndexFunc(text, func(r rune) bool { return (r < 'a' || r > 'z') && (r < 'A' || r > 'Z') })
-	if end < 0 {
-		end = len(text)
-	}
-	f, err := set.named(text[:end])
+	name, rest := cutName(text)
+	f, err := set.named(name)
 	if err != nil {
 		return nil, err
 	}
-	if text[end:] == "?" {
+	if rest == "?" {
 		return f.isSet, nil
 	}
 	for _, op := range comparisons {
-		if value, ok := strings.CutPrefix(text[end:], op); ok {
+		if value, ok := strings.CutPrefix(rest, op); ok {
 			return f.compare(op, value, now)
 		}
 	}
@@ -152,6 +172,8 @@ func (f *field) within(value string, inside bool) (filter, error) {
 // parse reads a value to compare f with.
 func (f *field) parse(value string, now time.Time) (key, error) {
 	switch {
+	case f.values != nil && !slices.Contains(f.values, value):
+		return key{}, errors.New(f.name + " must be one of " + strings.Join(f.values, ", "))
 	case f.text != nil:
 		return key{text: value}, nil
 	case f.number != nil:

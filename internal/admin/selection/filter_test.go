@@ -62,3 +62,11 @@ func FuzzFilter(f *testing.F) {
 		}
 	})
 }
+
+func TestMistypedValueNamesTheValidOnes(t *testing.T) {
+	for text, want := range map[string]string{"closedBy=server": "client, backend", "cause!=lsot": "closed, lost"} {
+		if _, err := closedFields.parseFilter(text, noon); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%q: %v; want %q in it", text, err, want)
+		}
+	}
+}

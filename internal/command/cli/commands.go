@@ -14,6 +14,8 @@ import (
 	"net/url"
 	"os"
 	"strings"
+	"unicode"
+	"unicode/utf16"
 
 	"github.com/spf13/cobra"
 	"golang.org/x/term"
@@ -131,10 +133,25 @@ func show[T any](t *talk, path string, query url.Values, text func(v T) error) e
 	return text(v)
 }
 
+// printJSON prints v as JSON. It also escapes non-ASCII control characters, which JSON allows but a terminal
+// would interpret.
 func (t *talk) printJSON(v any) error {
-	e := json.NewEncoder(t.out)
-	e.SetIndent("", "  ")
-	return e.Encode(v)
+	data, err := json.MarshalIndent(v, "", "  ")
+	if err != nil {
+		return err
+	}
+	var b strings.Builder
+	for _, c := range string(data) {
+		if c == '\n' || unicode.IsPrint(c) {
+			b.WriteRune(c)
+			continue
+		}
+		for _, unit := range utf16.AppendRune(nil, c) {
+			fmt.Fprintf(&b, `\u%04x`, unit)
+		}
+	}
+	_, err = fmt.Fprintln(t.out, b.String())
+	return err
 }
 
 // print writes a table, with members by their names.

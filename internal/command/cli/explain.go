@@ -2,7 +2,6 @@ package cli
 
 import (
 	"cmp"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"net/http"
@@ -11,8 +10,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"unicode"
-	"unicode/utf16"
 
 	"github.com/spf13/cobra"
 
@@ -97,7 +94,7 @@ func (t explainer) reportExplanation(e *api.Explanation, expect string) error {
 	}
 	if !t.json {
 		t.printExplanation(e, outcome)
-	} else if err := t.printEscapedJSON(e); err != nil {
+	} else if err := t.printJSON(e); err != nil {
 		return err
 	}
 	switch {
@@ -107,24 +104,6 @@ func (t explainer) reportExplanation(e *api.Explanation, expect string) error {
 		return fail(No, "expected %s, but the outcome is %s", expect, clean(outcome))
 	}
 	return nil
-}
-
-// printEscapedJSON prints v as JSON. It also escapes non-ASCII control characters, which JSON allows but a terminal
-// would interpret.
-func (t explainer) printEscapedJSON(v any) error {
-	data, err := json.MarshalIndent(v, "", "  ")
-	var b strings.Builder
-	for _, c := range string(data) {
-		if c == '\n' || unicode.IsPrint(c) {
-			b.WriteRune(c)
-			continue
-		}
-		for _, unit := range utf16.AppendRune(nil, c) {
-			fmt.Fprintf(&b, `\u%04x`, unit)
-		}
-	}
-	t.println(b.String())
-	return err
 }
 
 func (t explainer) printExplanation(e *api.Explanation, outcome string) {

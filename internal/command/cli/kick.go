@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/kzfast/kzfast/internal/admin/api"
+	"github.com/kzfast/kzfast/internal/admin/selection"
 	"github.com/kzfast/kzfast/internal/util/tasks"
 	"github.com/kzfast/kzfast/wsproto"
 )
@@ -48,6 +49,8 @@ Many clients stay away after the default close code. To have them reconnect, a f
 			filters = []string{"id=" + filters[0]}
 		}
 		switch {
+		case member == "" && t.cmd.Flags().Changed("member"):
+			return fail(Usage, "--member is empty; name a member, or omit the flag")
 		case k.limit < 0:
 			return fail(Usage, "--max %d: want 0 or more", k.limit)
 		case k.rate < 0:
@@ -61,6 +64,9 @@ Many clients stay away after the default close code. To have them reconnect, a f
 		filters, err := t.filters(filters)
 		if err != nil {
 			return err
+		}
+		if err := selection.CheckForClosing(filters); err != nil {
+			return fail(Usage, "%v", err)
 		}
 		return t.kick(filters, k)
 	})

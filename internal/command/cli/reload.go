@@ -39,11 +39,13 @@ itself. That works on Linux only, and closes HTTP/2 connections once their reque
 had time to finish (docs/zero-downtime.md).
 
 If the configuration or binary is invalid, the gateway keeps running unchanged, the errors
-are printed as by 'kzfast check', and the exit status is 255. With --member all, members
-are reloaded one at a time, stopping at the first failure.
+are printed as by 'kzfast check', and the exit status is 255. If the reload is refused for
+another reason, such as a port that is in use, the exit status is 1. With --member all,
+members are reloaded one at a time, stopping at the first failure.
 
 The warnings and notes of 'kzfast check' go to standard error, also in a dry run. They do
-not change the exit status.
+not change the exit status. A reload also lists there the services and addresses that it
+has removed, and warns of a service that has only drained backends.
 
 --dry-run changes nothing. It lists the services and addresses that would be added or
 removed, how many connections would be closed and why, and whether the gateway would
@@ -175,6 +177,12 @@ func (t *talk) printReload(v api.Reload, named bool) {
 		t.printForecast(v.Forecast)
 	default:
 		t.println(name + clean(v.Text))
+		for _, s := range v.Removed {
+			t.note("%sremoved service: %s", name, clean(s))
+		}
+		for _, a := range v.Abandoned {
+			t.note("%sno longer served: %s", name, clean(a))
+		}
 	}
 }
 

@@ -18,8 +18,11 @@ func newServices(o Options) *cobra.Command {
 		Use:   "services [NAME...]",
 		Short: "List services with their state and traffic",
 		Long: `List the services of all members, with their traffic since the start. A service is up
-while it accepts clients, impaired while a backend is unhealthy, and failing when all
-backends are. ERRORS counts sessions that ended abnormally, such as without a close frame.
+while it accepts clients, impaired while a backend is unhealthy, and failing when no
+backend is left to take them. Backends that only fail their health check still get clients
+as a last resort, so their service is impaired.
+
+ERRORS counts sessions that ended abnormally, such as without a close frame.
 Responses with 502, 503 and 504 follow on standard error, counted by cause.
 
 With --backends, list each backend, and below a name each of its addresses. SERVED, the mean

@@ -53,10 +53,13 @@ func checkGRPC(ctx context.Context, conn net.Conn, c *conf.Service, u conf.URI, 
 		return err
 	}
 	defer response.Body.Close()
-	if !isStrict {
-		return nil
+	switch {
+	case isStrict:
+		return expectServing(response)
+	case upstream.IsVerification(ctx):
+		return serverError(response.StatusCode)
 	}
-	return expectServing(response)
+	return nil
 }
 
 // http2Over returns an HTTP/2 transport that sends one request over conn. If the backend uses TLS, conn must already be

@@ -99,6 +99,8 @@ func (p prober) check(ctx context.Context, addr netip.AddrPort) error {
 		return p.staysOpen(ctx, addr)
 	case u.Raw():
 		return p.run(ctx, addr, expectOpen)
+	case upstream.IsVerification(ctx):
+		return p.run(ctx, addr, p.expectWorking)
 	}
 	dropped := false
 	err := p.run(ctx, addr, func(conn net.Conn) error {
@@ -115,6 +117,26 @@ func (p prober) check(ctx context.Context, addr netip.AddrPort) error {
 		}
 	}
 	return err
+}
+
+// expectWorking requests the backend's own path, and fails unless it gets an HTTP response with a status below 500. A
+// healthy application may well respond with 401, 404 or 426.
+func (p prober) expectWorking(conn net.Conn) error {
+	status, err := fetchStatus(conn, probeRequest(p.service, p.uri, targetOf(p.uri)))
+	if _, isBad := errors.AsType[upstream.BadResponse](err); err != nil && !isBad {
+		return upstream.DroppedProbe{Err: errDropped}
+	}
+	return cmp.Or(err, serverError(status))
+}
+
+var errDropped = errors.New("it accepted the connection, but closed it without a complete response")
+
+// serverError returns an error if status is 500 or above.
+func serverError(status int) error {
+	if status < http.StatusInternalServerError {
+		return nil
+	}
+	return upstream.BadResponse(strings.TrimSpace(fmt.Sprintf("it responded with %d %s", status, http.StatusText(status))))
 }
 
 // ProbeTimeout returns the time for a health check of a backend of c. An active check has its own option. Any other

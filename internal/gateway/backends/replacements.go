@@ -53,6 +53,7 @@ func (v server) asReplacement(uri string, endpoints []*upstream.Endpoint, result
 			doubt = err
 		}
 	}
+	_, isDropped := errors.AsType[upstream.DroppedProbe](doubt)
 	r := api.Replacement{URI: uri}
 	switch state, reason := v.state(); {
 	case state == "down" && hasPassed:
@@ -65,6 +66,8 @@ func (v server) asReplacement(uri string, endpoints []*upstream.Endpoint, result
 		r.Fitness, r.Finding = api.Fit, "responds"
 	case errors.Is(doubt, upstream.ErrNoResponse):
 		r.Finding = "has not responded yet, and may only be slow"
+	case isDropped && (v.uri.Scheme == "ws" || v.uri.Scheme == "wss") && v.counted.Connections > 0: // Some WebSocket servers drop all but handshakes.
+		r.Fitness, r.Finding = api.Fit, "in use"
 	case doubt != nil:
 		r.Finding = "its check was inconclusive: " + outage.Reason(doubt)
 	case v.unchecked:

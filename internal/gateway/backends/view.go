@@ -36,11 +36,17 @@ func (s *Service) Show(to *api.Service) {
 		to.Health = api.Impaired
 		to.Troubles = append(to.Troubles, t.Text)
 	}
-	if len(servers) > 0 && !slices.ContainsFunc(servers, server.takesClients) && s.lastResort() == upstream.Rejected {
-		to.Health = api.Failing
-		if len(to.Troubles) == 0 {
-			to.Troubles = []string{"all backends are drained, so clients are rejected; restore one with kzfast undrain --backend"}
-		}
+	if len(servers) == 0 || slices.ContainsFunc(servers, server.takesClients) {
+		return
+	}
+	if s.lastResort() != upstream.Rejected { // The service is only impaired although all is down, which needs a reason.
+		_, effect := s.outageEffect()
+		to.Troubles = append(to.Troubles, effect)
+		return
+	}
+	to.Health = api.Failing
+	if len(to.Troubles) == 0 {
+		to.Troubles = []string{"all backends are drained, so clients are rejected; restore one with kzfast undrain --backend"}
 	}
 }
 

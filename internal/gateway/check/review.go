@@ -11,7 +11,7 @@ import (
 type Review struct {
 	Diagnostics conf.Diagnostics
 	Notes       []string // Notes is the result of [Notes].
-	Hints       []string // Hints is the result of [conf.Config.Hints].
+	Hints       []string // Hints has the harmless settings that are rarely meant.
 }
 
 // ReviewLoaded reviews a configuration for a gateway on this host. cfg and loaded are the results of [Load]. It reads
@@ -29,7 +29,17 @@ func review(cfg *conf.Config, here bool) Review {
 	if here {
 		found = append(found, predictWarnings(cfg, directories)...)
 	}
-	return Review{Diagnostics: found, Notes: Notes(cfg), Hints: cfg.Hints()}
+	return Review{Diagnostics: found, Notes: Notes(cfg), Hints: append(cfg.Hints(), hintNoService(cfg)...)}
+}
+
+// hintNoService returns a note if a gateway with cfg would do nothing. A cluster member, the end of a reverse tunnel
+// and a gateway with a listener for operators have a purpose without a service.
+func hintNoService(cfg *conf.Config) []string {
+	o := cfg.Gateway.Operators
+	if len(cfg.Services) > 0 || len(cfg.Meetings) > 0 || cfg.Cluster != nil || o.Listen != (conf.Bind{}) || o.Probe != (conf.Bind{}) {
+		return nil
+	}
+	return []string{cfg.File + ": there is no service, so the gateway accepts no clients; add a <service>"}
 }
 
 // unreadableFiles reports the problems of the certificate, key and token files that cfg names.

@@ -35,14 +35,15 @@ func Reload(ctx context.Context, g, next *Generation, m *reload.Migration) (*api
 // Upgrade reports which clients of g an upgrade to next would close.
 func Upgrade(ctx context.Context, g *Generation, next *Plan) (*api.Forecast, error) {
 	f, err := compare(ctx, g, next, api.Exec, nil)
-	f.Warnings = next.Warnings()
+	f.Warnings = append(f.Warnings, next.Warnings()...)
 	return f, err
 }
 
 // compare lists the services and addresses that next adds and removes, and counts the sessions that it would close.
 func compare(ctx context.Context, g *Generation, next *Plan, method api.ReloadMethod, m *reload.Migration) (*api.Forecast, error) {
 	now := g.Plan()
-	f := &api.Forecast{Version: next.Release, Method: method, Opened: report.Without(next.Addresses, now.Addresses), Abandoned: report.Without(now.Addresses, next.Addresses)}
+	f := &api.Forecast{Version: next.Release, Method: method, Opened: report.Without(next.Addresses, now.Addresses), Warnings: DrainWarnings(g, next)}
+	_, f.Abandoned = Removals(now, next)
 	number := make(map[string]int) // This maps a service's name to its index in f.Services.
 	before, after := now.names(), next.names()
 	for _, s := range now.Services {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/kzfast/kzfast/conf"
 	"github.com/kzfast/kzfast/internal/certs"
+	"github.com/kzfast/kzfast/internal/gateway/backends/backenddrain"
 	"github.com/kzfast/kzfast/internal/gateway/check"
 	"github.com/kzfast/kzfast/internal/gateway/listeners/accept"
 	"github.com/kzfast/kzfast/internal/gateway/members"
@@ -16,6 +17,7 @@ import (
 	"github.com/kzfast/kzfast/internal/gateway/tunnels"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/snapshot/formats"
+	"github.com/kzfast/kzfast/internal/util/secrets"
 )
 
 // A Generation holds the components that were built from one configuration, either the running or the proposed one.
@@ -28,6 +30,7 @@ type Generation struct {
 	Tunnels      *tunnels.Tunnels
 	Certificates *certs.Store
 	ClusterPort  members.Port
+	Drains       *backenddrain.Drains
 }
 
 // A Plan describes what a gateway would serve if it were started. Before an upgrade, the new program sends its plan to
@@ -56,6 +59,7 @@ type ServicePlan struct {
 	Accepts    []string      // Accepts has the accept URI of each route.
 	Rules      []*wire.Rules // Rules has the access rules of each route, in the same order.
 	Continues  bool          // Continues is set if the service can take over open sessions.
+	Backends   []string      // Backends has the URIs of its backends, without secrets. Release 1.9.0 sends none.
 
 	Allow, Deny []netip.Prefix // These are the networks from which clients may and may not connect.
 }
@@ -70,6 +74,11 @@ func (g *Generation) Plan() *Plan {
 		_, about.Continues = s.Handler.(session.Continuer)
 		for _, r := range s.Routes {
 			about.Accepts, about.Rules = append(about.Accepts, r.Accept), append(about.Rules, g.Services.RulesOf(r))
+		}
+		if s.Config.Site == nil { // The WebSocket service of an http.proxy has no backends of its own.
+			for _, u := range s.Config.Connects {
+				about.Backends = append(about.Backends, secrets.Hide(u.String()))
+			}
 		}
 		o.Services = append(o.Services, about)
 	}
