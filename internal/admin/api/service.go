@@ -7,33 +7,38 @@ import (
 
 // A Service is one service of one member.
 type Service struct {
-	Member      string    `json:"member"`
-	Name        string    `json:"name"`
-	Type        string    `json:"type"`
-	Pool        string    `json:"pool,omitempty"`   // the named pool that it is or uses; only the pool has BackEnds
-	Parent      string    `json:"parent,omitempty"` // the http.proxy whose WebSockets it carries, and whose backends it shares
-	Accepts     []string  `json:"accepts"`
-	Connects    []string  `json:"connects,omitempty"`
-	Balances    []string  `json:"balances,omitempty"`
-	Realm       string    `json:"realm,omitempty"`
-	State       string    `json:"state"`            // up, stopped, withdrawn (its back end is gone), skipped
-	Reason      string    `json:"reason,omitempty"` // of any other state than up
-	Sessions    Kinds     `json:"sessions"`
-	Opened      Kinds     `json:"opened"` // since the start
-	BytesIn     uint64    `json:"bytesIn"`
-	BytesOut    uint64    `json:"bytesOut"`
-	MessagesIn  uint64    `json:"messagesIn"`
-	MessagesOut uint64    `json:"messagesOut"`
-	Refused     uint64    `json:"refused"`
-	Errors      uint64    `json:"errors"` // conversations that did not end in order
-	LastError   string    `json:"lastError,omitempty"`
-	LastErrorAt time.Time `json:"lastErrorAt,omitzero"`
-	BackEnds    []Target  `json:"backEnds,omitempty"`
-	Health      Health    `json:"health,omitempty"`   // "": well
-	Troubles    []string  `json:"troubles,omitempty"` // why it is not, each with its remedy
-	Failures    []Failure `json:"failures,omitempty"`
+	Member      string   `json:"member"`
+	Name        string   `json:"name"`
+	Type        string   `json:"type"`
+	Pool        string   `json:"pool,omitempty"`   // the named pool that it is or uses; only the pool has BackEnds
+	Parent      string   `json:"parent,omitempty"` // the http.proxy whose WebSockets it carries, and whose backends it shares
+	Accepts     []string `json:"accepts"`
+	Connects    []string `json:"connects,omitempty"`
+	Balances    []string `json:"balances,omitempty"`
+	Realm       string   `json:"realm,omitempty"`
+	State       string   `json:"state"`            // up, stopped, withdrawn (its back end is gone), skipped
+	Reason      string   `json:"reason,omitempty"` // of any other state than up
+	Sessions    Kinds    `json:"sessions"`
+	Opened      Kinds    `json:"opened"` // since the start
+	BytesIn     uint64   `json:"bytesIn"`
+	BytesOut    uint64   `json:"bytesOut"`
+	MessagesIn  uint64   `json:"messagesIn"`
+	MessagesOut uint64   `json:"messagesOut"`
+	Refused     uint64   `json:"refused"`
+	Errors      uint64   `json:"errors"` // conversations that did not end in order
+	LatestError
+	BackEnds []Target  `json:"backEnds,omitempty"`
+	Health   Health    `json:"health,omitempty"`   // "": well
+	Troubles []string  `json:"troubles,omitempty"` // why it is not, each with its remedy
+	Failures []Failure `json:"failures,omitempty"`
 
 	ServesConsole bool `json:"servesConsole,omitempty"` // operators reach the Command Center through it
+}
+
+// A LatestError is the most recent error of a service.
+type LatestError struct {
+	LastError   string    `json:"lastError,omitempty"`
+	LastErrorAt time.Time `json:"lastErrorAt,omitzero"`
 }
 
 // IsPool reports whether s is a named pool, which is listed as a service named pool://NAME, without accepts or traffic.

@@ -20,11 +20,11 @@ func TestAccessLogKeepsItsFormat(t *testing.T) {
 	for json, want := range map[bool]string{
 		false: `ts=` + ts + ` msg=request method=GET path=/chat/;e/ status=200 bytes=2048 seconds=4.25e-05 client=[fe80::1%eth0]:5000 user="joe \"x\"" service="my shop" agent="curl/8 (é)"
 ts=` + ts + ` msg=request method=POST path="/a=b" status=0 bytes=0 seconds=0 client=unknown user="" service="" agent="` + long + `\xc3"
-ts=` + ts + ` msg=session id=7 transport=ws service="my shop" client=192.0.2.1:5000 user=joe seconds=1.25 bytesIn=1 bytesOut=2 messagesIn=3 messagesOut=4 code=1000 reason=idle
+ts=` + ts + ` msg=session id=7 transport=ws service="my shop" client=192.0.2.1:5000 user=joe seconds=1.25 bytesIn=1 bytesOut=2 messagesIn=3 messagesOut=4 code=1000 reason=idle closeCode=4008 closeReason="over\nquota"
 `,
 		true: `{"ts":"` + ts + `","msg":"request","method":"GET","path":"/chat/;e/","status":200,"bytes":2048,"seconds":0.0000425,"client":"[fe80::1%eth0]:5000","user":"joe \"x\"","service":"my shop","agent":"curl/8 (é)"}
 {"ts":"` + ts + `","msg":"request","method":"POST","path":"/a=b","status":0,"bytes":0,"seconds":0,"client":"unknown","user":"","service":"","agent":"` + long + `\ufffd"}
-{"ts":"` + ts + `","msg":"session","id":7,"transport":"ws","service":"my shop","client":"192.0.2.1:5000","user":"joe","seconds":1.25,"bytesIn":1,"bytesOut":2,"messagesIn":3,"messagesOut":4,"code":1000,"reason":"idle"}
+{"ts":"` + ts + `","msg":"session","id":7,"transport":"ws","service":"my shop","client":"192.0.2.1:5000","user":"joe","seconds":1.25,"bytesIn":1,"bytesOut":2,"messagesIn":3,"messagesOut":4,"code":1000,"reason":"idle","closeCode":4008,"closeReason":"over\nquota"}
 `,
 	} {
 		synctest.Test(t, func(t *testing.T) {
@@ -37,6 +37,7 @@ ts=` + ts + ` msg=session id=7 transport=ws service="my shop" client=192.0.2.1:5
 			l.Request(&front.AccessRecord{Method: []byte("POST"), Path: []byte("/a=b"), Agent: []byte(long + "é and more")})
 			a := session.About{ID: 7, Route: &route.Route, Carrier: session.WebSockets, Client: netip.MustParseAddrPort("192.0.2.1:5000"), User: "joe", Age: 1250300 * time.Microsecond}
 			a.In.Bytes, a.Out.Bytes, a.In.Messages, a.Out.Messages = 1, 2, 3, 4
+			a.Ending = session.Ending{Code: 4008, Reason: "over\nquota"}
 			l.Ended()(a, session.ByIdling, 1000)
 			if got.String() != want {
 				t.Errorf("got\n%swant\n%s", &got, want)
