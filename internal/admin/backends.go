@@ -23,6 +23,9 @@ type backendChange struct {
 	Service  string `json:"service,omitempty"`
 	Deadline string `json:"deadline,omitempty"` // only for a drain
 	Force    bool   `json:"force,omitempty"`    // only for a drain
+
+	// Survey, in the preview of a drain, asks a member only for the services that would still reach a backend directly.
+	Survey bool `json:"survey,omitempty"`
 }
 
 // drainBackend handles a request to drain a backend. It drains the backend on every member that uses it, since
@@ -35,6 +38,9 @@ func (s steering) drainBackend(r *http.Request) (any, error) {
 	if err := api.ReadBody(r, &req); err != nil {
 		return nil, err
 	}
+	if req.Survey && isPreview(r) {
+		return s.surveyReplacements(checking, req), nil
+	}
 	deadline, err := duration("deadline", req.Deadline)
 	if err != nil {
 		return nil, err
@@ -46,15 +52,22 @@ func (s steering) drainBackend(r *http.Request) (any, error) {
 	req.BackEnd = scope.target
 	what, then := "drain back end "+req.BackEnd, "its current clients stay connected"
 	if deadline > 0 {
-		what, then = fmt.Sprintf("%s within %v", what, deadline), fmt.Sprintf("its current clients reconnect within %v", deadline)
+		what, then = fmt.Sprintf("%s within %v", what, deadline), "its current clients reconnect within "+api.SpellDuration(deadline)
 	}
-	describe := func() api.Done {
-		done := api.Done{Text: req.BackEnd + " gets no new clients; " + then, StickyUsers: scope.stickyUsers(s.o.Services.Services())}
-		s.checkReplacements(checking, req, &done)
-		return done
+	describe := func() (done api.Done, objection error) {
+		done = api.Done{Text: req.BackEnd + " gets no new clients; " + then, StickyUsers: scope.stickyUsers(s.o.Services.Services())}
+		objection = s.checkReplacements(checking, req, &done)
+		return done, objection
 	}
-	replies := s.changeIn(r, scope, req, action{name: what, preview: func() (api.Done, error) { return describe(), nil }, do: func() (api.Done, error) {
-		done := describe() // Its check marks a dead replacement down, so that the drain does not count on it.
+	preview := func() (api.Done, error) {
+		done, _ := describe() // The objection has set NeedsForce.
+		return done, nil
+	}
+	replies := s.changeIn(r, scope, req, action{name: what, preview: preview, do: func() (api.Done, error) {
+		done, objection := describe() // Its check marks a dead replacement down, so that the drain does not count on it.
+		if objection != nil && !req.Force {
+			return api.Done{}, objection
+		}
 		err := s.o.Steering.DrainBackEnd(req.BackEnd, req.Service, deadline, req.Force)
 		done.NeedsForce, done.StickyUsers = false, scope.stickyUsers(s.o.Services.Services())
 		return done, err
@@ -133,8 +146,13 @@ func (s steering) changeURIs(r *http.Request, member string, req backendChange, 
 
 // isShared reports whether a request makes a change for the whole cluster, future members included.
 func (s steering) isShared(r *http.Request, uri string) bool {
+	return !isPreview(r) && s.isForCluster(r, uri)
+}
+
+// isForCluster is isShared, but also true for the preview of such a change.
+func (s steering) isForCluster(r *http.Request, uri string) bool {
 	member := r.URL.Query().Get("member")
-	return !isPreview(r) && s.o.Steering.SharedDrains() != nil && (member == "all" || member == "" && !isHostLocal(uri))
+	return s.o.Steering.SharedDrains() != nil && (member == "all" || member == "" && !isHostLocal(uri))
 }
 
 func succeeded(a reply[api.Done]) bool { return a.err == nil }

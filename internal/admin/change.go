@@ -67,7 +67,7 @@ func (s *others) sum(replies []reply[api.Done]) (any, error) {
 		return nil, replies[0].problem()
 	}
 	all.Details = s.mergeSentences(replies, func(d api.Done) []string { return d.Details })
-	all.Warnings = s.mergeSentences(replies, func(d api.Done) []string { return d.Warnings })
+	all.Warnings = append(s.mergeSentences(replies, func(d api.Done) []string { return d.Warnings }), s.warnOfSilent(replies)...)
 	return all, nil
 }
 

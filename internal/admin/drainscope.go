@@ -20,7 +20,7 @@ type drainScope struct {
 
 	self     bool                // this member uses the target
 	members  []api.Member        // the other members that use it, or that have not responded
-	unplaced []string            // the members that use a host-local target, and are left out because their host is unknown
+	unplaced []string            // the members that may use a host-local target, and are left out because their host is unknown
 	urisAt   map[string][]string // by member, the URIs under which the other members list it
 
 	reached, others []api.Use // see [api.FindUses]; their states are those before the change
@@ -54,7 +54,7 @@ func (s steering) scopeOf(r *http.Request, typed, service string, orGone bool) (
 			return nil, err
 		}
 		for _, a := range s.askServices(r, unplaced) {
-			if uses, _ := api.FindUses(a.value.Items, c.target, service); len(uses) > 0 {
+			if uses, _ := api.FindUses(a.value.Items, c.target, service); len(uses) > 0 || a.err != nil {
 				c.unplaced = append(c.unplaced, a.member)
 			}
 		}
@@ -130,6 +130,16 @@ func (s steering) describeBackendChange(r *http.Request, c *drainScope, replies 
 		return done, nil
 	}
 	s.addMembers(&done, c, replies)
+	if skipped := s.skipped(r, "all"); len(skipped) > 0 {
+		advice := api.RepeatLater
+		switch {
+		case len(s.o.Keys) > 0 && s.isForCluster(r, c.target) && isAgreed(replies):
+			advice = "such a member learns of the change when it has rejoined the cluster"
+		case r.URL.Query().Get("member") == "" && isHostLocal(c.target):
+			advice += ", if it runs on the same host"
+		}
+		done.Warnings = append(done.Warnings, api.DescribeSkipped(skipped, advice))
+	}
 	if done.Text == "" { // a preview at members of an earlier release
 		return done, nil
 	}

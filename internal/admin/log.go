@@ -121,9 +121,10 @@ func (s *logs) setLevel(r *http.Request) (any, error) {
 		return nil, err
 	}
 	logger := cmp.Or(to.Logger, "the log")
-	return s.changeOn(r, self, others, to, action{name: "set the level of " + logger + " to " + to.Level, do: func() (api.Done, error) {
+	result, err := s.changeOn(r, self, others, to, action{name: "set the level of " + logger + " to " + to.Level, do: func() (api.Done, error) {
 		return api.Done{Text: "the level of " + logger + " is " + to.Level}, s.o.Levels.SetLevel(to.Logger, to.Level, ttl)
 	}})
+	return warnOfSkipped(result, s.skipped(r, "self"), api.RepeatLater), err
 }
 
 // stacks tells what every goroutine does, as SIGQUIT makes the gateway write.

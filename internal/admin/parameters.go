@@ -14,7 +14,7 @@ import (
 // actionParameters has the query parameters of each action that takes any.
 var actionParameters = map[string][]string{
 	"DELETE /api/v1/sessions/{member}/{id}": {"filter"},
-	"POST /api/v1/sessions/close":           {"member"},
+	"POST /api/v1/sessions/close":           {"member", "minAge"},
 	"POST /api/v1/users/{name}/close":       {"member"},
 	"POST /api/v1/members/{id}/forget":      {"member"},
 	"POST /api/v1/services/{name}/start":    {"member"},

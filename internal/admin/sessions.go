@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"net/http"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -158,20 +159,71 @@ func (s sessions) closeOne(r *http.Request) (any, error) {
 
 const mayReconnect = "closing a session does not keep its client from reconnecting"
 
-// closeAll asks one member after the other, so that there are never more than max.
+// closeAll closes the sessions that c names on all members. The query parameter minAge spares those that have opened
+// while the operator was reading the preview.
 func (s sessions) closeAll(r *http.Request, c closing) (any, error) {
 	if err := selection.CheckForClosing(c.Filter); err != nil {
+		return nil, err
+	}
+	minAge, err := duration("minAge", r.URL.Query().Get("minAge"))
+	if err != nil {
 		return nil, err
 	}
 	self, others, err := s.scope(r, "all")
 	if err != nil {
 		return nil, err
 	}
-	limited := c.Max > 0
 	c.DryRun = c.DryRun || isPreview(r) // every release knows dryRun
-	var replies []reply[api.Done]
+	var (
+		openedBy time.Time
+		matched  int
+	)
+	if minAge > 0 {
+		openedBy = time.Now().Add(-minAge)
+		for _, a := range s.closeInTurn(r, self, others, closing{Filter: c.Filter, IDs: c.IDs, DryRun: true}, time.Time{}) {
+			matched += a.value.Count
+		}
+	}
+	done, err := s.sum(s.closeInTurn(r, self, others, c, openedBy))
+	all, ok := done.(api.Done)
+	if !ok {
+		return nil, err
+	}
+	all.Text = closed(all.Count, c.DryRun).Text
+	if isPreview(r) && all.Count > 0 {
+		all.Details = []string{mayReconnect}
+		if len(c.Filter) == 0 && len(c.IDs) == 0 && c.Max < 1 {
+			all.Warnings = append(all.Warnings, "there is no filter, so this closes every session")
+		}
+	}
+	if matched > all.Count {
+		all.Warnings = append(all.Warnings, "still matching, and left open: "+count(matched-all.Count))
+	}
+	return warnOfSkipped(all, slices.DeleteFunc(s.skipped(r, "all"), c.excludes), api.RepeatLater), nil
+}
+
+// excludes reports whether c cannot name any session of m.
+func (c closing) excludes(m api.Member) bool {
+	return len(c.IDs) > 0 && len(c.IDs[m.ID]) == 0 || slices.ContainsFunc(c.Filter, func(f string) bool {
+		id, ok := strings.CutPrefix(f, "member=")
+		return ok && id != m.ID
+	})
+}
+
+// olderThan returns c for the sessions that had opened by t, unless t is zero. It compares ages, because the clocks of
+// members may differ.
+func (c closing) olderThan(t time.Time) closing {
+	if !t.IsZero() {
+		c.Filter = append(slices.Clip(c.Filter), "age>="+time.Since(t).Round(time.Millisecond).String())
+	}
+	return c
+}
+
+// closeInTurn asks one member after the other, so that no more than c.Max sessions are closed.
+func (s sessions) closeInTurn(r *http.Request, self bool, others []api.Member, c closing, openedBy time.Time) (replies []reply[api.Done]) {
+	limited := c.Max > 0
 	if self {
-		done, err := s.closeOwn(r, &c)
+		done, err := s.closeOwn(r, new(c.olderThan(openedBy)))
 		replies = append(replies, reply[api.Done]{s.o.Members.Self().ID, done, err})
 		c.Max -= done.Count
 	}
@@ -179,23 +231,12 @@ func (s sessions) closeAll(r *http.Request, c closing) (any, error) {
 		if limited && c.Max <= 0 {
 			break
 		}
-		q := question{http.MethodPost, pathOf("sessions", "close"), nil, c}
+		q := question{http.MethodPost, pathOf("sessions", "close"), nil, c.olderThan(openedBy)}
 		a := ask[api.Done](r.Context(), s.others, []api.Member{m}, q)[0]
 		replies = append(replies, a)
 		c.Max -= a.value.Count
 	}
-	done, err := s.sum(replies)
-	if all, ok := done.(api.Done); ok {
-		all.Text = closed(all.Count, c.DryRun).Text
-		if isPreview(r) && all.Count > 0 {
-			all.Details = []string{mayReconnect}
-			if len(c.Filter) == 0 && len(c.IDs) == 0 && !limited {
-				all.Warnings = []string{"there is no filter, so this closes every session"}
-			}
-		}
-		return all, nil
-	}
-	return done, err
+	return replies
 }
 
 // closeOwn closes sessions of this member.

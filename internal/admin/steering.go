@@ -1,9 +1,11 @@
 package admin
 
 import (
+	"context"
 	"fmt"
 	"net/http"
 	"slices"
+	"time"
 
 	"github.com/kzfast/kzfast/internal/admin/api"
 )
@@ -33,11 +35,52 @@ func (s steering) steerService(r *http.Request, what, did string, do func(string
 		return nil, err
 	}
 	name := r.PathValue("name")
-	return s.changeOn(r, self, others, nil, described(what+" service "+name, func() (api.Done, error) {
+	var settled []string
+	if what != "restart" && self && len(others) > 0 {
+		self, others, settled = s.withoutSettled(r, others, name, what == "stop")
+	}
+	result, err := s.changeOn(r, self, others, nil, described(what+" service "+name, func() (api.Done, error) {
 		done, err := s.describeServiceChange(what, name)
 		done.Text = "service " + name + tense(r, " will be ", " is ") + did
 		return done, err
 	}, func() error { return do(name) }))
+	if done, ok := result.(api.Done); ok && len(settled) > 0 {
+		done.Details = append(done.Details, "it is already "+did+" on "+s.nameMembers(settled))
+		result = done
+	}
+	return warnOfSkipped(result, s.skipped(r, "self"), api.RepeatLater), err
+}
+
+// withoutSettled narrows the start or stop of a service on all members to those on which it changes something, and
+// returns the IDs of the rest. If it changes nothing anywhere, all members stay, so that they refuse it.
+func (s steering) withoutSettled(r *http.Request, members []api.Member, name string, isStop bool) (self bool, rest []api.Member, settled []string) {
+	isSettled := func(v api.Service) bool {
+		return v.Name == name && v.State != "skipped" && (v.State == "stopped") == isStop
+	}
+	if self = !slices.ContainsFunc(s.o.Services.Services(), isSettled); !self {
+		settled = append(settled, s.ownID())
+	}
+	for i, a := range s.surveyServices(r, members) {
+		if slices.ContainsFunc(a.value.Items, isSettled) {
+			settled = append(settled, a.member)
+		} else {
+			rest = append(rest, members[i])
+		}
+	}
+	if !self && len(rest) == 0 {
+		return true, members, nil
+	}
+	return self, rest, settled
+}
+
+// surveyTime limits a question that only prepares an action, which may itself have to end within answerTime.
+const surveyTime = 700 * time.Millisecond
+
+// surveyServices is askServices within surveyTime.
+func (s steering) surveyServices(r *http.Request, members []api.Member) []reply[api.List[api.Service]] {
+	ctx, cancel := context.WithTimeout(r.Context(), surveyTime)
+	defer cancel()
+	return s.askServices(r.WithContext(ctx), members)
 }
 
 // describeServiceChange says what it means for the clients of a service to "start", "stop" or "restart" it.
@@ -55,6 +98,8 @@ func (s steering) describeServiceChange(what, name string) (done api.Done, err e
 		return done, fmt.Errorf("service %q is already started", name)
 	case what == "start":
 		return done, nil
+	case isStopped:
+		done.Warnings = []string{"an operator had stopped the service, and a restart starts it again"}
 	}
 	if n := int(service.Sessions.Total()); n > 0 {
 		done.Details = append(done.Details, self.Title()+" closes "+count(n))

@@ -82,6 +82,7 @@ Many clients stay away after the default close code. To have them reconnect, a f
 }
 
 func (t *talk) kick(filters []string, k kickFlags) error {
+	began, needsConfirmation := time.Now(), !k.yes && !t.isDryRun()
 	page, err := t.sessions(url.Values{"filter": filters}, 5)
 	if err != nil {
 		return err
@@ -93,10 +94,11 @@ func (t *talk) kick(filters []string, k kickFlags) error {
 	}
 	switch {
 	case n == 0:
+		t.warnOfSkipped()
 		return fail(No, "no session matches")
 	case page.Matched > 1 && len(filters) == 1 && strings.HasPrefix(filters[0], "id="):
 		return fail(Usage, "%d members have a session with this id; choose one with --member", page.Matched)
-	case !k.yes && !t.isDryRun():
+	case needsConfirmation:
 		l := sessionTable(page.Items)
 		l.nameMembers(t.called)
 		l.write(t.cmd.ErrOrStderr(), t.colour)
@@ -104,11 +106,17 @@ func (t *talk) kick(filters []string, k kickFlags) error {
 			return err
 		}
 	}
-	var done api.Done
+	var (
+		done   api.Done
+		minAge time.Duration // spares the sessions that have opened while the operator was deciding
+	)
+	if needsConfirmation {
+		minAge = time.Since(began).Round(time.Millisecond)
+	}
 	if k.rate > 0 && !t.isDryRun() {
-		done, err = t.closeGradually(filters, n, k)
+		done, err = t.closeGradually(filters, n, minAge, k)
 	} else {
-		done, err = t.closeSessions(map[string]any{"filter": filters, "max": n}, k.code)
+		done, err = t.closeSessions(map[string]any{"filter": filters, "max": n}, minAge, k.code)
 	}
 	if err != nil {
 		return err
@@ -119,17 +127,25 @@ func (t *talk) kick(filters []string, k kickFlags) error {
 	return t.printDone(done)
 }
 
-func (t *talk) closeSessions(request map[string]any, code uint16) (api.Done, error) {
+func (t *talk) closeSessions(request map[string]any, minAge time.Duration, code uint16) (api.Done, error) {
 	if code != normalClosure {
 		request["code"] = code
 	}
-	return t.act("sessions/close", nil, request)
+	query := url.Values{}
+	if minAge > 0 {
+		query.Set("minAge", minAge.String())
+	}
+	return t.act("sessions/close", query, request)
 }
 
 // closeGradually closes n sessions at the rate k.rate. It selects them all first, so that a client that reconnects is
 // not closed again.
-func (t *talk) closeGradually(filters []string, n int, k kickFlags) (all api.Done, err error) {
-	page, err := t.allSessions(url.Values{"filter": filters})
+func (t *talk) closeGradually(filters []string, n int, minAge time.Duration, k kickFlags) (all api.Done, err error) {
+	selected := filters
+	if minAge > 0 {
+		selected = append(slices.Clip(filters), "age>="+minAge.String())
+	}
+	page, err := t.allSessions(url.Values{"filter": selected})
 	if err != nil {
 		return all, err
 	}
@@ -141,13 +157,14 @@ func (t *talk) closeGradually(filters []string, n int, k kickFlags) (all api.Don
 		for _, s := range batch {
 			ids[s.Member] = append(ids[s.Member], s.ID)
 		}
-		done, err := t.closeSessions(map[string]any{"filter": filters, "ids": ids}, k.code)
+		done, err := t.closeSessions(map[string]any{"filter": filters, "ids": ids}, 0, k.code)
 		if err != nil {
 			t.note("stopped after %s", count(all.Count, "session"))
 			return all, err
 		}
-		all.Count, all.Missing = all.Count+done.Count, done.Missing
+		all.Count, all.Missing, all.Warnings = all.Count+done.Count, done.Missing, done.Warnings
 	}
+	t.warnOfSkipped() // The gateway does not, because the requests name only the sessions of members that have responded.
 	all.Text = count(all.Count, "session") + " closed"
 	return all, nil
 }

@@ -57,6 +57,9 @@ re-execute itself. It does not list changes to a service's settings.`,
 			return err
 		}
 		noteMember(t, member)
+		if member == "all" {
+			t.warnOfSkipped()
+		}
 		var done []api.Reload
 		for _, m := range members {
 			v, err := t.reload(m, dryRun, nil)

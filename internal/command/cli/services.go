@@ -60,6 +60,7 @@ If no gateway is running, print the configuration options, like 'kzfast types'.`
 					t.printDrained(&s)
 				}
 			}
+			t.noteLeavingMembers()
 			t.printFailures(l.Items, names)
 			if slices.ContainsFunc(l.Items, func(s api.Service) bool { return chosen(s.Name, names) && balances(&s) }) {
 				t.note("'kzfast services --backends' shows the latency and errors of each backend")
@@ -84,6 +85,16 @@ If no gateway is running, print the configuration options, like 'kzfast types'.`
 		return err
 	}
 	return c.Command
+}
+
+// noteLeavingMembers names the members whose services are listed as up, which scripts rely on, although they drain.
+func (t *talk) noteLeavingMembers() {
+	c, _ := get[api.Cluster](t.gateway, "cluster", nil) // A missing note must not fail the command.
+	for _, m := range c.Members {
+		if m.State == api.Draining || m.State == api.Stopping {
+			t.note("%s is %s, so its services get no new clients", clean(m.Title()), m.State)
+		}
+	}
 }
 
 // printFailures prints the failed requests of the chosen services. It writes to standard error, because scripts parse

@@ -72,6 +72,14 @@ func (t *talk) printSentences(done api.Done) {
 	}
 }
 
+// warnOfSkipped names the members that a command for all members leaves out, where the gateway's response does not.
+func (t *talk) warnOfSkipped() {
+	c, _ := get[api.Cluster](t.gateway, "cluster", nil) // A missing warning must not fail the command.
+	if failed := api.FailedMembers(c.Members); len(failed) > 0 {
+		t.note("warning: %s", clean(api.DescribeSkipped(failed, api.RepeatLater)))
+	}
+}
+
 // serviceCommands start, stop and restart services.
 func serviceCommands(o Options) (list []*cobra.Command) {
 	for _, c := range [][2]string{

@@ -9,7 +9,7 @@ import { Missing, Trouble, sentence } from './parts.js';
 /**
  * @typedef {{ text: string, details?: string[], warnings?: string[], count?: number, down?: boolean, missing?: { member: string, reason: string }[] }} Done
  * @typedef {{ method?: string, where: string, body?: object }} Request
- * @typedef {{ key: string, done?: Done, error?: Error }} Preview key identifies the request
+ * @typedef {{ key: string, askedAt: number, done?: Done, error?: Error }} Preview key identifies the request
  * @typedef {{ force?: boolean, preview?: Preview, [choice: string]: any }} Options
  * @typedef {{ options: Options, set: (o: Options) => void }} Form
  */
@@ -30,9 +30,10 @@ function usePreview(request, set) {
   useEffect(() => {
     let isCurrent = true, timer = 0;
     const load = async () => {
+      const askedAt = Date.now();
       const result = await send({ ...request, where: `preview/${request.where}` }).then((done) => ({ done }), (error) => ({ error: error.status ? error : unreachable() }));
       if (!isCurrent) return;
-      latestSet.current({ preview: { key, ...result }, ...('done' in result && { force: false }) });
+      latestSet.current({ preview: { key, askedAt, ...result }, ...('done' in result && { force: false }) });
       if ('error' in result) timer = setTimeout(load, RETRY_MS);
     };
     load();

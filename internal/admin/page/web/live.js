@@ -275,8 +275,16 @@ export const nameOf = (m) => (m.name || m.id).replace(/^tcp:\/\//, '');
 export const memberOf = (id) => live.cluster?.members.find((m) => m.id === id || m.name === id);
 /** A member's state; one whose connection is lost may be dead, and the cluster does not know yet. */
 export const stateOf = (m) => (m.paused ? 'paused' : m.silent && !m.linked && m.state !== 'failed' ? 'ejected' : m.state);
-/** How a service does: its state, and if it takes clients how well. */
-export const conditionOf = (s) => (s.state === 'up' && s.health ? s.health : s.state);
+/**
+ * How a service does: its state, that of its member if that is leaving, and if it takes clients how well.
+ * @param {{ state: string, member: string, health?: string }} s
+ * @returns {string}
+ */
+export function conditionOf(s) {
+  if (s.state !== 'up') return s.state;
+  const member = memberOf(s.member)?.state;
+  return member === 'draining' || member === 'stopping' ? member : s.health || s.state;
+}
 
 const colours = new Map();
 /** The colour of a member, the same on all pages for as long as the page is open. */

@@ -85,7 +85,7 @@ func (d *Drains) drain(s subject, deadline time.Duration, force bool) error {
 	}
 	for _, m := range list {
 		if !force && !d.hasAlternative(m.Service, list) {
-			return fmt.Errorf("service %s has no other working backend, so its clients would be rejected; use --force to drain anyway", m.Service)
+			return api.NoOtherBackend(m.Service)
 		}
 	}
 	others := slices.DeleteFunc(sorted(d.local, d.shared), func(p order) bool { return !p.isDrain() || p.subject == o.subject })

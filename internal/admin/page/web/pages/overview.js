@@ -102,7 +102,7 @@ function Tile({ of: m }) {
       <h2><${Dot} member=${m.id} />${nameOf(m)}</h2><${State} of=${stateOf(m)} />
       ${gone ? html`<p class="about wide">${m.paused ? 'Accepts connections but does not respond' : m.state === 'failed' ? 'Unreachable' : 'Left'} <${For} since=${m.since} /></p>` : html`
         <${Fragment}>
-          <p class="value">${count(f?.sessions ?? m.sessions)} <small>sessions</small></p>
+          <p class="value">${count(f?.sessions ?? m.sessions)} <small>${(f?.sessions ?? m.sessions) === 1 ? 'session' : 'sessions'}</small></p>
           <${Spark} values=${live.history.line('sessions', m.id)} colour=${colourOf(m.id)} />
           ${f ? html`<dl>
             <div><dt>CPU</dt><dd><${Share} of=${f.cpu} text=${percent(f.cpu)} colour=${colourOf(m.id)} /></dd></div>

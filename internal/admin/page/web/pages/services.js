@@ -30,7 +30,7 @@ export function Services({ route }) {
 
 function List({ groups, pools, query }) {
   const search = query.get('find') ?? '', only = query.get('only') ?? '';
-  const troubled = (g) => g.of.some((s) => conditionOf(s) !== 'up' || s.backEnds?.some((b) => b.state === 'down'));
+  const troubled = (g) => g.of.some((s) => s.state !== 'up' || s.health || s.backEnds?.some((b) => b.state === 'down'));
   const shown = groups.filter((g) => matches(search, g.name, g.type, g.of.map((s) => [s.accepts, s.connects ?? []])) && (!only || troubled(g)));
   return html`
     <${Head} title="Services" note=${`${many(groups.length, 'service')}, ${many(groups.filter(troubled).length, 'unhealthy', 'unhealthy')}`}>

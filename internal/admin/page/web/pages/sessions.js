@@ -105,21 +105,24 @@ function closeChosen(sessions, after) {
   for (const s of sessions) (ids[s.member] ??= []).push(s.id);
   confirmAction({
     title: `Close ${many(sessions.length, 'session')}?`,
-    button: 'Close them',
+    button: sessions.length === 1 ? 'Close session' : 'Close them',
     danger: true,
-    choices: () => html`<p>The sessions of ${list([...new Set(sessions.map(who))].slice(0, 5))}${sessions.length > 5 && ' and others'}.</p>`,
+    choices: () => html`<p>The ${sessions.length === 1 ? 'session' : 'sessions'} of ${list([...new Set(sessions.map(who))].slice(0, 5))}${sessions.length > 5 && ' and others'}.</p>`,
     request: () => ({ where: 'sessions/close', body: { ids, filter: [notNewerThan(sessions)] } }),
     after,
   });
 }
 
-// closeMatching closes at most as many sessions as the preview has counted.
+// closeMatching closes at most as many sessions as the preview has counted, and none that has opened since.
 const closeMatching = (filter, reload) => confirmAction({
-  title: 'Close these sessions?',
-  button: 'Close them',
+  title: 'Close all that match?',
+  button: 'Close all',
   danger: true,
   choices: () => filter.length > 0 && html`<p>All sessions with</p><ul>${filter.map((f) => html`<li key=${f}>${say(f, memberName)}</li>`)}</ul>`,
-  request: (_, previewed) => ({ where: 'sessions/close', body: { filter, max: previewed?.count } }),
+  request: ({ preview }, previewed) => ({
+    where: path(['sessions', 'close'], { minAge: previewed && `${Math.max(0, Date.now() - preview.askedAt)}ms` }),
+    body: { filter, max: previewed?.count },
+  }),
   ready: (previewed) => previewed?.count > 0,
   after: reload,
 });

@@ -1,0 +1,57 @@
+package api
+
+import (
+	"errors"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+)
+
+// FailedMembers returns the members that have failed or are paused, sorted by ID. Unlike those that have left, they may
+// still have clients, and may return with their old state.
+func FailedMembers(all []Member) []Member {
+	failed := slices.DeleteFunc(slices.Clone(all), func(m Member) bool { return m.State != Failed })
+	slices.SortFunc(failed, func(a, b Member) int { return strings.Compare(a.ID, b.ID) })
+	return failed
+}
+
+// RepeatLater is the advice for a change that a skipped member never learns of.
+const RepeatLater = "repeat this when such a member is back"
+
+// DescribeSkipped says that an action does not reach members, and ends with advice.
+func DescribeSkipped(members []Member, advice string) string {
+	names := make([]string, len(members))
+	for i, m := range members {
+		names[i] = m.Title() + " (" + m.Condition() + ")"
+	}
+	return "this does not reach " + strings.Join(names, ", ") + "; " + advice
+}
+
+// NameService returns "service NAME" for a sentence, or "pool NAME" for the pool that is listed as pool://NAME.
+func NameService(name string) string {
+	if pool, ok := strings.CutPrefix(name, "pool://"); ok {
+		return "pool " + pool
+	}
+	return "service " + name
+}
+
+// SpellDuration returns d for a sentence, as in "1 h 30 min" or "2.5 s".
+func SpellDuration(d time.Duration) string {
+	var parts []string
+	if hours := int(d / time.Hour); hours > 0 {
+		parts = append(parts, strconv.Itoa(hours)+" h")
+	}
+	if minutes := int(d % time.Hour / time.Minute); minutes > 0 {
+		parts = append(parts, strconv.Itoa(minutes)+" min")
+	}
+	if rest := d % time.Minute; rest > 0 || len(parts) == 0 {
+		parts = append(parts, strconv.FormatFloat(float64(rest)/float64(time.Second), 'f', -1, 64)+" s")
+	}
+	return strings.Join(parts, " ")
+}
+
+// NoOtherBackend returns the error for a drain that would leave a service or pool without a backend.
+func NoOtherBackend(service string) error {
+	return errors.New(NameService(service) + " has no other working backend, so its clients would be rejected; use --force to drain anyway")
+}
