@@ -46,7 +46,7 @@ func TestViewsNameTheMembersThatHaveFailed(t *testing.T) {
 			{Member: g.members[1].self.ID, Reason: "it is paused: its process exists but does not respond", Failed: true},
 			{Member: g.members[2].self.ID, Reason: "it has failed or is unreachable", Failed: true},
 		}
-		for _, view := range strings.Fields("services sessions/closed config config/diff certificates tunnels balancer alarms events refusals doctor") {
+		for _, view := range strings.Fields("services sessions sessions/closed config config/diff certificates tunnels balancer alarms events refusals doctor") {
 			var all, own api.List[any]
 			if g.ask("GET "+view, &all); !slices.Equal(all.Missing, want) {
 				t.Errorf("%s: missing %+v, want %+v", view, all.Missing, want)

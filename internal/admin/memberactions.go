@@ -172,7 +172,9 @@ func (s steering) availablePeers() (ids []string) {
 
 func (s steering) undrainAction() action {
 	return described("undrain", func() (done api.Done, err error) {
-		if s.o.Members.Self().State != api.Draining {
+		if self := s.o.Members.Self(); self.ShuttingDown {
+			err = errors.New("the gateway is shutting down")
+		} else if self.State != api.Draining {
 			err = errors.New("the member is not draining")
 		}
 		return api.Done{Text: "the member gets new clients again"}, err

@@ -46,7 +46,7 @@ func (s sessions) page(r *http.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	var missing []api.Missing
+	missing := s.absent(r)
 	for _, a := range replies {
 		missing = a.missing(missing)
 		chosen.Merge(&a.value)

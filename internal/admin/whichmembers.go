@@ -27,23 +27,15 @@ func (s *others) scope(r *http.Request, fallback string) (self bool, others []ap
 	return true, others, nil
 }
 
-// absent returns the members that a request for all members leaves out because they have failed or are paused. Such a
-// member may still serve clients. One that has left, or was forgotten, is no longer part of the cluster.
+// absent returns the skipped members as a view lists them. Such a member may still serve clients.
 func (s *others) absent(r *http.Request) (list []api.Missing) {
-	if cmp.Or(r.URL.Query().Get("member"), "all") != "all" || access.Operator(r.Context()).Via == api.ViaMember {
-		return nil
-	}
-	for _, m := range s.o.Members.Others() {
-		if m.State != api.Failed {
-			continue
-		}
+	for _, m := range s.skipped(r, "all") {
 		reason := "it has failed or is unreachable"
 		if m.Paused {
 			reason = "it is paused: its process exists but does not respond"
 		}
 		list = append(list, api.Missing{Member: m.ID, Reason: reason, Failed: true})
 	}
-	slices.SortFunc(list, func(a, b api.Missing) int { return strings.Compare(a.Member, b.Member) })
 	return list
 }
 

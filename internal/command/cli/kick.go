@@ -121,9 +121,8 @@ func (t *talk) kick(filters []string, k kickFlags) error {
 	if err != nil {
 		return err
 	}
-	if len(done.Missing) > len(page.Missing) {
-		t.missing(done.Missing)
-	}
+	wasNamed := func(m api.Missing) bool { return slices.Contains(page.Missing, m) }
+	t.missing(slices.DeleteFunc(slices.Clone(done.Missing), wasNamed))
 	return t.printDone(done)
 }
 

@@ -47,7 +47,11 @@ If no gateway is running, print the configuration options, like 'kzfast types'.`
 			t.print(out)
 			for _, s := range l.Items {
 				if chosen(s.Name, names) && s.Reason != "" {
-					t.println(clean(fmt.Sprintf("%s on %s is %s: %s", s.Name, t.called(s.Member), s.State, s.Reason)))
+					state := s.Reason // such as "stopped by an operator"
+					if !strings.HasPrefix(state, s.State+" ") {
+						state = s.State + ": " + s.Reason
+					}
+					t.println(clean(fmt.Sprintf("%s on %s is %s", s.Name, t.called(s.Member), state)))
 				}
 				for _, trouble := range s.Troubles {
 					if chosen(s.Name, names) {

@@ -1,7 +1,7 @@
 // What the cluster serves: each service once, with the members that run it.
 
 import { html } from '../html.js';
-import { Ago, Answer, Card, Choice, Empty, Find, Head, Member, State, Table, matches } from '../parts.js';
+import { Ago, Answer, Card, Choice, Empty, Find, Head, Member, Reason, State, Table, matches } from '../parts.js';
 import { confirmAction, send } from '../action.js';
 import { path, useAnswer } from '../api.js';
 import { act } from '../dialog.js';
@@ -87,7 +87,7 @@ function Detail({ of: { name, type, of }, groups, reload }) {
     <//>
     <${Card} title="On each member"><${Table} label="Members" rows=${of} keyOf=${(s) => s.member} columns=${[
       { name: 'Member', by: (s) => s.member, kind: 'title', show: (s) => html`<${Member} id=${s.member} />` },
-      { name: 'State', by: conditionOf, show: (s) => html`<${State} of=${conditionOf(s)} />${why(s) && html` <small>${why(s)}</small>`}` },
+      { name: 'State', by: conditionOf, show: (s) => html`<${State} of=${conditionOf(s)} /><${Reason} state=${conditionOf(s)} of=${why(s)} />` },
       { name: 'Sessions', num: true, by: (s) => all(s.sessions), show: (s) => html`<span title=${kinds(s.sessions)}>${count(all(s.sessions))}</span>` },
       { name: 'Total', num: true, by: (s) => all(s.opened), show: (s) => html`<span title=${kinds(s.opened)}>${count(all(s.opened))}</span>` },
       { name: 'Messages', num: true, by: (s) => s.messagesIn + s.messagesOut, show: (s) => html`<span title=${`${count(s.messagesIn)} in, ${count(s.messagesOut)} out`}>${count(s.messagesIn + s.messagesOut)}</span>` },

@@ -29,7 +29,7 @@ export function Sessions({ route }) {
   const columns = (rows) => [
     change && { name: 'Select', quiet: true, kind: 'pick', head: html`<${All} rows=${rows} chosen=${chosen} choose=${choose} />`, show: (s) => html`
       <input type="checkbox" aria-label=${`Select the session of ${who(s)}`} checked=${chosen.has(keyOf(s))} onChange=${() => choose((c) => toggled(c, s))} />` },
-    { id: 'user', name: 'User', by: true, kind: 'title', show: (s) => (s.user ? html`<a href=${to('sessions', { filter: `user=${s.user}` })}>${s.user}</a>` : html`<small>anonymous</small>`) },
+    { id: 'user', name: 'User', by: true, kind: 'title', show: (s) => (s.user ? html`<a href=${to('sessions', { filter: `user=${s.user}` })}>${s.user}</a>` : html`<a href=${to('sessions', { filter: '!user' })} title="The client has not logged in"><small>not set</small></a>`) },
     { id: 'client', name: 'Client', by: true, kind: 'client', show: (s) => html`<code>${s.client}</code>` },
     { id: 'service', name: 'Service', by: true, show: (s) => html`<a href=${to(['services', s.service])}>${s.service}</a>` },
     { id: 'member', name: 'Member', by: true, show: (s) => html`<${Member} id=${s.member} />` },
@@ -44,7 +44,7 @@ export function Sessions({ route }) {
   ];
 
   return html`
-    <${Head} title="Sessions" note=${answer.data ? html`<span data-test="matched">${filters.length ? `${count(answer.data.matched)} of ${many(answer.data.total, 'session')} match` : many(answer.data.total, 'open session')}</span> · as of ${clock(answer.at)}` : ' '}>
+    <${Head} title="Sessions" note=${answer.data ? html`<span data-test="matched">${filters.length ? `${count(answer.data.matched)} of ${many(answer.data.total, 'session')} match` : many(answer.data.total, 'open session')}</span>${answer.data.missing && ' on the members that responded'} · as of ${clock(answer.at)}` : ' '}>
       <button type="button" class="quiet" data-test="closed" onClick=${() => go(to(['sessions', 'closed'], { filter: filters.filter((f) => read(f)?.field in CLOSED_FIELDS) }))}>Recently closed</button>
       <button type="button" class="quiet" data-test="csv" onClick=${() => act(() => download(path('sessions', { filter: filters, sort, limit: 1000 }), 'sessions.csv'))} title="The first 1,000 in this order, for a spreadsheet">Save as CSV</button>
       <button type="button" class="quiet" data-test="refresh" onClick=${answer.reload}>Refresh</button>
