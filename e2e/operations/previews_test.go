@@ -146,3 +146,17 @@ func TestReloadSaysWhatClientsLose(t *testing.T) {
 	r.WriteConfig(m, "")
 	wantOutput(t, m, "reload", 0, "removed service: app", "no longer served: tcp ")
 }
+
+func TestDrainLeavesAStoppedSpareAlone(t *testing.T) {
+	t.Parallel()
+	r := harness.NewRig(t, 1)
+	ip := r.Network + ".240"
+	primary, live, spare := harness.NewReplica(t, ip, "primary"), harness.NewReplica(t, ip, "live"), harness.NewReplica(t, ip, "spare")
+	spare.Stop()
+	connects := harness.Elements("connect", "http://"+primary.Addr, "connect", "http://"+live.Addr, "connect", "http://"+spare.Addr)
+	m := r.Run(0, harness.Svc("app", "http.proxy", "http", "/", connects, ""))
+	wantOutput(t, m, "drain --backend "+primary.Addr, 0, "still has http://"+live.Addr+"/ (responds)", "connection refused")
+	if said, _ := m.Operates("services", "--backends"); strings.Contains(said, "down") {
+		t.Errorf("the drain has marked a spare down that it does not need:\n%s", said)
+	}
+}

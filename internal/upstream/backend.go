@@ -130,11 +130,11 @@ type verificationKey struct{}
 func IsVerification(ctx context.Context) bool { return ctx.Value(verificationKey{}) != nil }
 
 // Verify probes endpoints of the backend in parallel, and returns the results. A probe that has not ended when ctx is
-// done fails with [ErrNoResponse]. Only successes and errors for which [IsAbsent] is true are recorded, so a slow server
-// stays in rotation.
-func (b *Backend) Verify(ctx context.Context, endpoints []*Endpoint) map[*Endpoint]error {
+// done fails with [ErrNoResponse]. Successes are recorded. markDown records the errors for which [IsAbsent] is true, and
+// no others, so a slow server stays in rotation.
+func (b *Backend) Verify(ctx context.Context, endpoints []*Endpoint) (results map[*Endpoint]error, markDown func()) {
 	if !b.canVerify() {
-		return nil
+		return nil, func() {}
 	}
 	ctx = context.WithValue(ctx, verificationKey{}, true)
 	endpoints = endpoints[:min(len(endpoints), maxVerified)]
@@ -151,16 +151,19 @@ func (b *Backend) Verify(ctx context.Context, endpoints []*Endpoint) map[*Endpoi
 		})
 	}
 	probes.Wait()
-	results := make(map[*Endpoint]error)
-	for _, wantsPassed := range []bool{true, false} { // successes first: they show which IP family the server uses
+	results = make(map[*Endpoint]error)
+	for i, e := range endpoints {
+		if results[e] = probed[i].err; results[e] == nil {
+			_ = h.record(e, probed[i])
+		}
+	}
+	return results, func() {
 		for i, e := range endpoints {
-			r := probed[i]
-			if results[e] = r.err; wantsPassed && r.err == nil || !wantsPassed && IsAbsent(r.err) {
-				_ = h.record(e, r)
+			if IsAbsent(probed[i].err) {
+				_ = h.record(e, probed[i])
 			}
 		}
 	}
-	return results
 }
 
 // IsAbsent reports whether the error of a probe proves that no server can be reached at its address.

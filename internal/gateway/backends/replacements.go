@@ -15,27 +15,29 @@ import (
 func (b *BackEnd) isSafeToProbe() bool { return !b.uri.Raw() && b.isDirect() }
 
 // Replacements returns the servers of b that stay in rotation if the addresses for which isOut is true are drained. If
-// mayProbe is set, it first probes them until ctx is done, unless they have an active health check.
-func (b *BackEnd) Replacements(ctx context.Context, isOut func(*upstream.Endpoint) bool, mayProbe bool) (list []api.Replacement) {
+// mayProbe is set, it first probes them until ctx is done, unless they have an active health check. markDown records
+// the probes that have found no server.
+func (b *BackEnd) Replacements(ctx context.Context, isOut func(*upstream.Endpoint) bool, mayProbe bool) (list []api.Replacement, markDown func()) {
+	markDown = func() {}
 	current, _ := b.Addresses()
 	left := slices.DeleteFunc(slices.Clone(current), isOut)
 	if b.Drained() || len(left) == 0 && len(current) > 0 {
-		return nil
+		return nil, markDown
 	}
 	var results map[*upstream.Endpoint]error
 	if mayProbe && b.isSafeToProbe() && !b.service.Config.Upstream().HasActiveCheck() {
-		results = b.Verify(ctx, left)
+		results, markDown = b.Verify(ctx, left)
 	}
 	replicas := b.Replicas()
 	if replicas == nil {
-		return []api.Replacement{b.whole().asReplacement(b.ListedAs(), left, results)}
+		return []api.Replacement{b.whole().asReplacement(b.ListedAs(), left, results)}, markDown
 	}
 	for _, e := range replicas {
 		if slices.Contains(left, e) {
 			list = append(list, b.replica(e).asReplacement(b.AddressURI(e.Addr), []*upstream.Endpoint{e}, results))
 		}
 	}
-	return list
+	return list, markDown
 }
 
 // asReplacement combines the state of v with the results of any probes of its endpoints.
@@ -43,13 +45,18 @@ func (v server) asReplacement(uri string, endpoints []*upstream.Endpoint, result
 	var (
 		hasPassed bool
 		doubt     error // the error of a probe that proves nothing
+		absence   error // the error of a probe that has found no server
+		absent    int   // the number of such probes
 	)
 	for _, e := range endpoints {
 		switch err, isProbed := results[e]; {
 		case !isProbed:
 		case err == nil:
 			hasPassed = true
-		case !upstream.IsAbsent(err):
+		case upstream.IsAbsent(err):
+			absence = err
+			absent++
+		default:
 			doubt = err
 		}
 	}
@@ -60,6 +67,8 @@ func (v server) asReplacement(uri string, endpoints []*upstream.Endpoint, result
 		r.Finding = "responds, but has just been down: " + reason
 	case state == "down" && v.health.Clients == upstream.Rejected:
 		r.Fitness, r.Finding = api.Unfit, "down: "+reason
+	case absent > 0 && absent == len(endpoints):
+		r.Fitness, r.Finding = api.Unfit, "down: "+outage.Reason(absence)
 	case state != "active":
 		r.Finding = state + ": " + reason
 	case hasPassed:

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"net/netip"
 	"slices"
 	"strings"
 	"sync"
@@ -83,8 +84,9 @@ func (d *Drains) drain(s subject, deadline time.Duration, force bool) error {
 	if err != nil {
 		return err
 	}
+	stranded := d.strandedBy(list)
 	for _, m := range list {
-		if !force && !d.hasAlternative(m.Service, list) {
+		if !force && stranded[m.Service] {
 			return api.NoOtherBackend(m.Service)
 		}
 	}
@@ -99,30 +101,44 @@ func (d *Drains) drain(s subject, deadline time.Duration, force bool) error {
 
 // drainedOrIn returns a function that reports whether an endpoint is drained, or is among those in leaving.
 func drainedOrIn(leaving []match) func(*upstream.Endpoint) bool {
+	type server struct {
+		backend *upstream.BackendState
+		addr    netip.AddrPort // zero for all addresses
+	}
+	isLeaving := make(map[server]bool)
+	for _, m := range leaving {
+		isLeaving[server{m.BackendState, m.addr}] = true
+	}
 	return func(e *upstream.Endpoint) bool {
-		return e.Drained() || slices.ContainsFunc(leaving, func(m match) bool {
-			return m.BackendState == e.Backend.BackendState && (!m.addr.IsValid() || m.addr == e.Addr)
-		})
+		return e.Drained() || isLeaving[server{backend: e.Backend.BackendState}] || isLeaving[server{e.Backend.BackendState, e.Addr}]
 	}
 }
 
-// hasAlternative reports whether the service has a healthy server that accepts clients, other than those in leaving. A
-// server that is reachable only through another member counts too.
-func (d *Drains) hasAlternative(service string, leaving []match) bool {
-	isOut := drainedOrIn(leaving)
-	return slices.ContainsFunc(d.backends, func(b Backend) bool {
-		if b.Service != service {
-			return false
+// strandedBy returns the services that have no healthy server other than those in leaving. d.mu must be held.
+func (d *Drains) strandedBy(leaving []match) map[string]bool {
+	stranded, isOut := make(map[string]bool), drainedOrIn(leaving)
+	for _, m := range leaving {
+		stranded[m.Service] = true
+	}
+	for i := range d.backends {
+		if b := &d.backends[i]; stranded[b.Service] && b.isAlternative(isOut) {
+			delete(stranded, b.Service)
 		}
-		if b.CanRelayWithout(isOut) {
-			return true
-		}
-		if replicas := b.Replicas(); replicas != nil {
-			return slices.ContainsFunc(replicas, func(e *upstream.Endpoint) bool { return e.Up() && !e.Untested() && !isOut(e) })
-		}
-		current, _ := b.Addresses()
-		return b.Up() && len(current) > 0 && !slices.ContainsFunc(current, isOut)
-	})
+	}
+	return stranded
+}
+
+// isAlternative reports whether b has a healthy server that accepts clients and is not out. A server that is reachable
+// only through another member counts too.
+func (b *Backend) isAlternative(isOut func(*upstream.Endpoint) bool) bool {
+	if b.CanRelayWithout(isOut) {
+		return true
+	}
+	if replicas := b.Replicas(); replicas != nil {
+		return slices.ContainsFunc(replicas, func(e *upstream.Endpoint) bool { return e.Up() && !e.Untested() && !isOut(e) })
+	}
+	current, _ := b.Addresses()
+	return b.Up() && len(current) > 0 && !slices.ContainsFunc(current, isOut)
 }
 
 // recheckTime is how long an undrain waits for its health checks. It must be shorter than the 2 s for which a cluster

@@ -42,7 +42,8 @@ type Backend struct {
 	CloseIdle  func()                      // CloseIdle closes the service's idle connections to drained endpoints.
 
 	// Replacements returns the backend's servers other than those that are out, after a probe if that is allowed.
-	Replacements func(ctx context.Context, isOut func(*upstream.Endpoint) bool, mayProbe bool) []api.Replacement
+	// markDown records the probes that have found no server.
+	Replacements func(ctx context.Context, isOut func(*upstream.Endpoint) bool, mayProbe bool) (list []api.Replacement, markDown func())
 }
 
 // Options holds the dependencies of [Drains].

@@ -23,39 +23,50 @@ func (d *Drains) CheckFallbacks(ctx context.Context, uri, service string) []api.
 	backends := d.backends
 	leaving, _ := d.existing(subject{uri, service}) // An unknown backend leaves no service.
 	owners, isOut := oneForEachPool(leaving), drainedOrIn(leaving)
-	isLast := slices.ContainsFunc(owners, func(m match) bool { return !d.hasAlternative(m.Service, leaving) })
+	isLast := len(d.strandedBy(leaving)) > 0
 	d.mu.Unlock()
 	if isLast {
 		d.Discover(uri, service) // A replica that has just started is not in the DNS cache.
 	}
 
-	ctx, cancel := context.WithTimeout(ctx, checkTime)
-	defer cancel()
 	indexes := make(map[string][]int) // the positions of each service's backends
 	for i, b := range backends {
 		indexes[b.Service] = append(indexes[b.Service], i)
 	}
-	found := make([][]api.Replacement, len(backends))
+	ctx, cancel := context.WithTimeout(ctx, checkTime)
+	defer cancel()
+	found, markDown := make([][]api.Replacement, len(backends)), make([]func(), len(backends))
 	var checks sync.WaitGroup
 	started := 0
 	for _, m := range owners {
 		for _, i := range indexes[m.Service] {
 			started++
 			mayProbe := started <= maxProbed
-			checks.Go(func() { found[i] = backends[i].Replacements(ctx, isOut, mayProbe) })
+			checks.Go(func() { found[i], markDown[i] = backends[i].Replacements(ctx, isOut, mayProbe) })
 		}
 	}
 	checks.Wait()
 
-	d.mu.Lock()
-	defer d.mu.Unlock()
 	list := make([]api.Fallback, len(owners))
 	for i, m := range owners {
-		f := api.Fallback{Service: cmp.Or(m.Pool, m.Service), NeedsForce: !d.hasAlternative(m.Service, leaving)}
+		list[i].Service = cmp.Or(m.Pool, m.Service)
 		for _, j := range indexes[m.Service] {
-			f.Servers, f.CanRelay = append(f.Servers, found[j]...), f.CanRelay || backends[j].CanRelayWithout(isOut)
+			list[i].Servers = append(list[i].Servers, found[j]...)
 		}
-		list[i] = f
+		// A standby may be stopped on purpose. It is marked down, and raises an alarm, only if the service would need it.
+		if !slices.ContainsFunc(list[i].Servers, func(r api.Replacement) bool { return r.Fitness != api.Unfit }) {
+			for _, j := range indexes[m.Service] {
+				markDown[j]()
+			}
+		}
+	}
+
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	stranded := d.strandedBy(leaving)
+	for i, m := range owners {
+		list[i].NeedsForce = stranded[m.Service]
+		list[i].CanRelay = slices.ContainsFunc(indexes[m.Service], func(j int) bool { return backends[j].CanRelayWithout(isOut) })
 	}
 	return list
 }
