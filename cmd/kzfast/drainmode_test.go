@@ -23,7 +23,7 @@ func (s *shell) startEcho(options string) string {
 func TestVariableSetsTheDrainMode(t *testing.T) {
 	testkit.Slow(t)
 	t.Parallel()
-	const gradual, finish = "its sessions are closed after 1 min", "its clients move or finish"
+	const gradual, finish = "its sessions are closed after 1m0s", "its clients move or finish"
 	for _, tt := range []struct{ env, options, want string }{
 		{"", "", finish},
 		{"KZFAST_DRAIN_MODE=finish", "<kz:drain.mode>gradual</kz:drain.mode>", gradual},

@@ -54,7 +54,7 @@ func TestDrainByRoundRobinFailsNoRequestAndSurvivesAnUpgrade(t *testing.T) {
 		}
 		return nil
 	})
-	if said := m.Says("drain", "--deadline", "1h"); !strings.Contains(said, "closed shortly before the deadline of 1 h") {
+	if said := m.Says("drain", "--deadline", "1h"); !strings.Contains(said, "closed shortly before the deadline of 1h0m0s") {
 		t.Errorf("the command says %q", said)
 	}
 	m.WaitFor("client ports closed", 0, harness.Patience)

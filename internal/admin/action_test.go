@@ -25,7 +25,7 @@ func TestPreviewsChangeNothing(t *testing.T) {
 		})
 		const target = ` {"balancer":"ws://b/","target":"ws://2/"}`
 		for request, want := range map[string]string{
-			`POST preview/members/member-1/drain {"deadline":"5m"}`: "closed after 5 min",
+			`POST preview/members/member-1/drain {"deadline":"5m"}`: "closed after 5m0s",
 			"POST preview/members/member-2/undrain":                 "gets new clients again",
 			"POST preview/members/member-1/shutdown":                "you are connected to this member",
 			"POST preview/members/member-3/forget":                  "will be forgotten",

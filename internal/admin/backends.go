@@ -52,7 +52,7 @@ func (s steering) drainBackend(r *http.Request) (any, error) {
 	req.BackEnd = scope.target
 	what, then := "drain back end "+req.BackEnd, "its current clients stay connected"
 	if deadline > 0 {
-		what, then = fmt.Sprintf("%s within %v", what, deadline), "its current clients reconnect within "+api.SpellDuration(deadline)
+		what, then = fmt.Sprintf("%s within %v", what, deadline), "its current clients reconnect within "+deadline.String()
 	}
 	describe := func() (done api.Done, objection error) {
 		done = api.Done{Text: req.BackEnd + " gets no new clients; " + then, StickyUsers: scope.stickyUsers(s.o.Services.Services())}

@@ -75,7 +75,7 @@ func (s steering) drainAction(r *http.Request, deadline time.Duration, force boo
 		}
 		if plan.Linger > 0 {
 			done.Details = append(done.Details, fmt.Sprintf("clients that still arrive are served for another %s, so that load balancers can notice the drain",
-				api.SpellDuration(plan.Linger.Round(time.Second/10))))
+				plan.Linger.Round(time.Second/10)))
 		}
 		return done, err
 	}, func() error { return s.o.Steering.Drain(deadline, force) })
@@ -89,9 +89,9 @@ func describeDrain(deadline time.Duration, letsFinish bool) string {
 	case deadline == 0:
 		return "its current clients move if they can"
 	case letsFinish:
-		return "its clients move or finish, and the rest are closed shortly before the deadline of " + api.SpellDuration(deadline)
+		return "its clients move or finish, and the rest are closed shortly before the deadline of " + deadline.String()
 	}
-	return fmt.Sprintf("its sessions are closed after %s at the latest, starting now", api.SpellDuration(deadline)) // scripts match its beginning
+	return fmt.Sprintf("its sessions are closed after %s at the latest, starting now", deadline) // scripts match its beginning
 }
 
 // describeDeparture says how many clients this member has, and who can take them.
@@ -187,7 +187,7 @@ func (s steering) shutdownAction(r *http.Request, name string) action {
 		done := s.describeDeparture(r, plan)
 		done.Text = tense(r, "the member will drain and stop", "the member is draining and will stop")
 		done.Details = append(done.Details,
-			"its sessions are closed within the kz:drain.timeout of "+api.SpellDuration(plan.Timeout),
+			"its sessions are closed within the kz:drain.timeout of "+plan.Timeout.String(),
 			"it can be started again only on its host, by hand or by a supervisor")
 		if access.Operator(r.Context()).Via != api.ViaMember {
 			done.Warnings = append(done.Warnings, "you are connected to this member, and lose that connection when it stops")

@@ -115,7 +115,7 @@ func TestDrainTrustsNoStaleRelay(t *testing.T) {
 			if code := g.ask("POST "+drain, nil); code != status {
 				t.Errorf("the peer can reach the standby: %v; status %d, want %d", canPeerReach, code, status)
 			}
-			g.says(`POST backends/drain {"backEnd":"b:80","force":true,"deadline":"90m"}`, "within 1 h 30 min")
+			g.says(`POST backends/drain {"backEnd":"b:80","force":true,"deadline":"90m"}`, "within 1h30m0s")
 		})
 	}
 }

@@ -3,9 +3,7 @@ package api
 import (
 	"errors"
 	"slices"
-	"strconv"
 	"strings"
-	"time"
 )
 
 // FailedMembers returns the members that have failed or are paused, sorted by ID. Unlike those that have left, they may
@@ -34,21 +32,6 @@ func NameService(name string) string {
 		return "pool " + pool
 	}
 	return "service " + name
-}
-
-// SpellDuration returns d for a sentence, as in "1 h 30 min" or "2.5 s".
-func SpellDuration(d time.Duration) string {
-	var parts []string
-	if hours := int(d / time.Hour); hours > 0 {
-		parts = append(parts, strconv.Itoa(hours)+" h")
-	}
-	if minutes := int(d % time.Hour / time.Minute); minutes > 0 {
-		parts = append(parts, strconv.Itoa(minutes)+" min")
-	}
-	if rest := d % time.Minute; rest > 0 || len(parts) == 0 {
-		parts = append(parts, strconv.FormatFloat(float64(rest)/float64(time.Second), 'f', -1, 64)+" s")
-	}
-	return strings.Join(parts, " ")
 }
 
 // NoOtherBackend returns the error for a drain that would leave a service or pool without a backend.
