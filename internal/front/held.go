@@ -39,7 +39,7 @@ type BodyReader interface {
 // Hold returns the state that a [Holder] of r embeds.
 func (r *Request) Hold() Held { return Held{delivery: *r.delivery, x: r.conn()} }
 
-func (h *Held) held() *Held { return h }
+func (h *Held) held() *Held { return h } //lint:ignore U1000 Types of other packages embed Held, and so implement Holder.
 
 // Conn returns the connection on which the request has arrived.
 func (h *Held) Conn() session.Transport { return h.x.t }
