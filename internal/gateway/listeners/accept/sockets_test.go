@@ -123,8 +123,9 @@ func TestDeferredHandshakeBeginsWhenTheUpgradeIsCalledOff(t *testing.T) {
 			t.Error("a handshake has begun during the upgrade")
 		}
 		leaves.Fail(io.ErrUnexpectedEOF)
-		deferring.Store(false)
 	})
+	awaitPolls() // The loop closes the failed connection in a later turn.
+	deferring.Store(false)
 	awaitPolls()
 	onLoop(func() {
 		if len(handshakes) != 1 {
