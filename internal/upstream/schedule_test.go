@@ -247,6 +247,7 @@ func TestAddressFamilyThatNeverWorkedKeepsItsBackoff(t *testing.T) {
 			if addr.Addr().Is4() {
 				return nil
 			}
+			time.Sleep(time.Millisecond) // A refusal that precedes the first success over IPv4 earns one early probe.
 			refusals.Add(1)
 			return errOff
 		}}
