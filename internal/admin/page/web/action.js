@@ -28,7 +28,9 @@ function usePreview(request, set) {
   const key = JSON.stringify(request), latestSet = useRef(set);
   latestSet.current = set;
   useEffect(() => {
-    let isCurrent = true, timer = 0;
+    let isCurrent = true;
+    /** @type {ReturnType<typeof setTimeout> | undefined} */
+    let timer;
     const load = async () => {
       const askedAt = Date.now();
       const result = await send({ ...request, where: `preview/${request.where}` }).then((done) => ({ done }), (error) => ({ error: error.status ? error : unreachable() }));

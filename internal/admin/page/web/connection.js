@@ -6,11 +6,13 @@ import { held } from './hold.js';
 import { isConnected, live, nameOf, useLive } from './live.js';
 import { sentence } from './parts.js';
 
-const serving = () => nameOf(live.cluster.members.find((m) => m.self) ?? { id: '' });
+/** @typedef {{ link: string, trouble?: { message: string, detail?: string } }} Live */
+
+const serving = () => nameOf(live.cluster.members.find((/** @type {{ self: boolean }} */ m) => m.self) ?? { id: '' });
 
 /** Shows whether the data is live, and which member serves it. */
 export function Link() {
-  const link = useLive((l) => l.link), member = useLive(serving), isHeld = useLive(held);
+  const link = useLive((/** @type {Live} */ l) => l.link), member = useLive(serving), isHeld = useLive(held);
   const [tone, word, note] = link === 'cut' ? ['bad', 'Disconnected']
     : !isConnected() ? ['off', 'Connecting']
       : isHeld ? ['off', `Paused at ${clock(live.updated)}`, 'text is selected'] : ['good', 'Live', member];
@@ -20,7 +22,7 @@ export function Link() {
 
 /** The bar above every page while the connection is lost: the cause, the remedy and the age of the data. */
 export function Cut() {
-  const problem = useLive((l) => l.link === 'cut' && l.trouble);
+  const problem = useLive((/** @type {Live} */ l) => l.link === 'cut' && l.trouble);
   return problem && html`
     <div class="trouble cut" data-test="cut">
       <span role="status"><strong>${sentence(problem.message)}</strong> ${sentence(problem.detail)}</span>
@@ -31,7 +33,7 @@ export function Cut() {
 function Age() {
   const [, redraw] = useState(0);
   useEffect(() => {
-    const timer = setInterval(() => redraw((n) => n + 1), 1000);
+    const timer = setInterval(() => redraw((/** @type {number} */ n) => n + 1), 1000);
     return () => clearInterval(timer);
   }, []);
   return span((Date.now() - live.updated) / 1000);

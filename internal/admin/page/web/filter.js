@@ -5,6 +5,9 @@ const TEXT = ['=', '!=', '~', '!~', '^=', '$=', '?', '!'];
 const NUMBER = ['>', '>=', '<', '<=', '=', '!='];
 const FLAG = ['?', '!'];
 
+/** @typedef {Record<string, { name: string, ops: string[], hint?: string, values?: Record<string, string> }>} Fields */
+
+/** @type {Fields} */
 export const FIELDS = {
   user: { name: 'User', ops: TEXT },
   client: { name: 'Client address', ops: ['=', '!=', '^=', '~'], hint: '10.1.2.3 or 10.1.0.0/16' },
@@ -24,7 +27,8 @@ export const FIELDS = {
   id: { name: 'ID', ops: NUMBER },
 };
 
-const { idle, absent, closing, age, ...recorded } = FIELDS; // The four describe only an open session.
+const OF_OPEN_SESSIONS = ['idle', 'absent', 'closing', 'age'];
+const recorded = Object.fromEntries(Object.entries(FIELDS).filter(([name]) => !OF_OPEN_SESSIONS.includes(name)));
 
 /** @type {Record<string, string>} The cause drain covers all the ways in which the gateway sends clients away. */
 const CAUSES = {
@@ -32,7 +36,7 @@ const CAUSES = {
   drain: 'drain / stop / rebalancing',
 };
 
-/** @type {Record<string, {name: string, ops: string[], hint?: string, values?: Record<string, string>}>} */
+/** @type {Fields} */
 export const CLOSED_FIELDS = {
   ...recorded,
   closedBy: { name: 'Closed by', ops: ['=', '!='], values: { client: 'client', backend: 'backend', gateway: 'gateway', member: 'other member', unknown: 'unknown' } },
@@ -44,17 +48,23 @@ export const CLOSED_FIELDS = {
 };
 const ALL_FIELDS = { ...FIELDS, ...CLOSED_FIELDS };
 
+/** @type {Record<string, string>} */
 const WORDS = {
   '=': 'is', '!=': 'is not', '~': 'contains', '!~': 'does not contain', '^=': 'starts with', '$=': 'ends with',
   '>': 'more than', '>=': 'at least', '<': 'less than', '<=': 'at most', '?': 'is set', '!': 'is not set',
 };
+/** @type {Record<string, string>} */
+const FLAG_WORDS = { '?': 'yes', '!': 'no' };
 
-export const wordOf = (op, field) => (ALL_FIELDS[field]?.ops === FLAG ? { '?': 'yes', '!': 'no' }[op] : WORDS[op]);
+/** @param {string} op @param {string} field */
+export const wordOf = (op, field) => (ALL_FIELDS[field]?.ops === FLAG ? FLAG_WORDS : WORDS)[op];
+/** @param {string} op */
 export const needsValue = (op) => op !== '?' && op !== '!';
 
+/** @param {{ field: string, op: string, value: string }} condition */
 export const write = ({ field, op, value }) => (op === '!' ? `!${field}` : op === '?' ? `${field}?` : field + op + value);
 
-/** Takes a condition apart; null when it is none. */
+/** Takes a condition apart; null when it is none. @param {string} text */
 export function read(text) {
   const parts = /^!([a-zA-Z]+)$/.exec(text);
   if (parts) return { field: parts[1], op: '!', value: '' };
@@ -62,7 +72,7 @@ export function read(text) {
   return field ? { field, op, value } : null;
 }
 
-/** A condition in words. */
+/** A condition in words. @param {string} text @param {(id: string) => string} [member] */
 export function say(text, member = (id) => id) {
   const c = read(text);
   if (!c) return text;

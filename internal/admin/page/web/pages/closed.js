@@ -44,7 +44,7 @@ export function ClosedSessions({ route }) {
     { name: 'Service', show: (s) => narrow(`service=${s.service}`, s.service) },
     { name: 'Member', show: (s) => html`<${Member} id=${s.member} />` },
     { name: 'Lasted', num: true, show: (s) => span((Date.parse(s.closed) - Date.parse(s.opened)) / 1000) },
-    { name: 'Closed by', show: (s) => narrow(`closedBy=${s.closedBy}`, CLOSED_FIELDS.closedBy.values[s.closedBy] ?? s.closedBy) },
+    { name: 'Closed by', show: (s) => narrow(`closedBy=${s.closedBy}`, CLOSED_FIELDS.closedBy.values?.[s.closedBy] ?? s.closedBy) },
     { name: 'Code', num: true, show: (s) => (s.code ? narrow(`code=${s.code}`, s.code) : s.codeUnknown ? 'unknown' : NONE) },
     { name: 'Why', show: why },
     { name: 'Backend', show: (s) => (s.backend ? narrow(`backend=${s.backend}`, s.backend) : NONE) },
@@ -54,14 +54,14 @@ export function ClosedSessions({ route }) {
 
   return html`
     <${Head} title="Closed sessions" note=${note}>
-      <button type="button" class="quiet" data-test="open" onClick=${() => go(to('sessions', { filter: filters.filter((f) => read(f)?.field in FIELDS) }))}>Open sessions</button>
+      <button type="button" class="quiet" data-test="open" onClick=${() => go(to('sessions', { filter: filters.filter((f) => (read(f)?.field ?? '') in FIELDS) }))}>Open sessions</button>
       <button type="button" class="quiet" data-test="csv" onClick=${() => act(() => download(address, 'closed-sessions.csv'))}>Save as CSV</button>
       <button type="button" class="quiet" data-test="refresh" onClick=${answer.reload}>Refresh</button>
     <//>
     <${Card}>
-      <${Filters} filters=${filters} fields=${CLOSED_FIELDS} set=${(filter) => go(to(PAGE, { filter }))} />
-      <${Answer} of=${answer}>${({ items, missing }) => (items.length
-        ? html`<${Table} label="Closed sessions" test="closed-sessions" rows=${items.slice(0, ROWS)} keyOf=${(s) => `${s.member} ${s.id}`} columns=${columns} />`
+      <${Filters} filters=${filters} fields=${CLOSED_FIELDS} set=${(/** @type {string[]} */ filter) => go(to(PAGE, { filter }))} />
+      <${Answer} of=${answer}>${(/** @type {{ items: ClosedSession[], missing?: object[] }} */ { items, missing }) => (items.length
+        ? html`<${Table} label="Closed sessions" test="closed-sessions" rows=${items.slice(0, ROWS)} keyOf=${(/** @type {ClosedSession} */ s) => `${s.member} ${s.id}`} columns=${columns} />`
         : html`<${Empty}>${filters.length ? 'No recently closed session matches' : 'No session has closed'}${missing ? ' on the members that responded.' : '.'}<//>`)}<//>
     <//>`;
 }
@@ -71,7 +71,7 @@ export function ClosedSessions({ route }) {
  * @param {ClosedSession} s
  */
 function why(s) {
-  return html`${CLOSED_FIELDS.cause.values[s.cause] ?? s.cause}
+  return html`${CLOSED_FIELDS.cause.values?.[s.cause] ?? s.cause}
     ${s.detail && s.detail !== s.reason && html`<small class="cause"><bdi>${s.detail}</bdi></small>`}
     ${s.reason && html`<span class="cause" data-test="reason">“<bdi>${s.reason}</bdi>”</span>`}`;
 }
