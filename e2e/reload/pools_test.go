@@ -34,6 +34,7 @@ func TestUpgradeKeepsAPool(t *testing.T) {
 				harness.Svc("socket", "proxy", "ws", "/app/socket", harness.Elements("connect", "pool://app/socket"), "")+
 				harness.Svc("idle", "proxy", "ws", "/idle", harness.Elements("connect", "pool://gone"), harness.Props("maximum.recovery.interval", "60")))
 			s.Says("drain", "--backend", drained)
+			s.dropProbe()
 			upgrade := func(path string) *wire {
 				_ = s.backEnd.SetDeadline(harness.Deadline())
 				c, err := s.backEnd.Accept()

@@ -26,6 +26,7 @@ func TestUpgradeThatRenamesAServiceKeepsItsLimitAndItsDrains(t *testing.T) {
 			s.Member = r.Run(0, harness.Elements("kz:gateway", harness.Elements("kz:loops", "1", "kz:send.timeout", "50 s"))+
 				harness.Svc("before", kind, scheme, "/app/", harness.Elements("connect", uri(s.backEnd), "connect", drained), harness.Props("kz:connect.maximum", "1")))
 			s.Says("drain", "--backend", drained)
+			s.dropProbe()
 			upgrade := func() *wire {
 				_ = s.backEnd.SetDeadline(harness.Deadline())
 				c, err := s.backEnd.Accept()
@@ -58,4 +59,15 @@ func TestUpgradeThatRenamesAServiceKeepsItsLimitAndItsDrains(t *testing.T) {
 			pass(server, queued, "\x81\x02hi")
 		})
 	}
+}
+
+// dropProbe takes from the backend's listen queue the connection with which a drain has checked that backend.
+func (s *scriptedSite) dropProbe() {
+	s.t.Helper()
+	_ = s.backEnd.SetDeadline(harness.Deadline())
+	c, err := s.backEnd.Accept()
+	if err != nil {
+		s.t.Fatal(err)
+	}
+	_ = c.Close()
 }
