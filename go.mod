@@ -11,9 +11,9 @@ require (
 	charm.land/bubbletea/v2 v2.4.2
 	github.com/HdrHistogram/hdrhistogram-go v1.4.0
 	github.com/agext/levenshtein v1.2.3
-	github.com/andybalholm/brotli v1.3.0
+	github.com/andybalholm/brotli v1.4.0
 	github.com/bmatcuk/doublestar/v4 v4.10.9
-	github.com/caddyserver/certmagic v0.25.6
+	github.com/caddyserver/certmagic v0.26.1
 	github.com/cespare/xxhash/v2 v2.3.0
 	github.com/charmbracelet/x/ansi v0.12.4
 	github.com/coreos/go-systemd/v22 v22.8.0
@@ -24,7 +24,7 @@ require (
 	github.com/google/pprof v0.0.0-20261213200306-ca7c90aa472b
 	github.com/hashicorp/memberlist v0.7.0
 	github.com/klauspost/compress v1.21.1
-	github.com/lestrrat-go/jwx/v3 v3.7.0
+	github.com/lestrrat-go/jwx/v3 v3.8.0
 	github.com/mholt/acmez/v3 v3.2.0
 	github.com/panjf2000/gnet/v2 v2.10.2
 	github.com/pbnjay/memory v0.0.0-20210728143218-7b4eea64cf58
@@ -79,7 +79,6 @@ require (
 	github.com/hashicorp/golang-lru v1.0.2 // indirect
 	github.com/ianlancetaylor/demangle v0.0.0-20260724033716-83e58baca724 // indirect
 	github.com/inconshreveable/mousetrap v1.1.0 // indirect
-	github.com/klauspost/cpuid/v2 v2.4.2 // indirect
 	github.com/lestrrat-go/blackmagic v1.0.5 // indirect
 	github.com/lestrrat-go/dsig v1.5.1 // indirect
 	github.com/lestrrat-go/dsig-secp256k1 v1.0.0 // indirect
