@@ -1,7 +1,7 @@
 <?xml version="1.0" encoding="UTF-8"?>
 <!-- Fan-out of what a tcp back end sends, and of what clients send: workloads
      broadcast and broadcast-tcp. -->
-<gateway-config xmlns="http://xmlns.kaazing.org/2014/09/gateway">
+<gateway-config>
   <service>
     <name>broadcast</name>
     <accept>ws://127.0.0.1:21080/echo</accept>

@@ -1,6 +1,6 @@
 <?xml version="1.0" encoding="UTF-8"?>
 <!-- Fan-out of what clients send, to clients that compress: workload broadcast-packed. -->
-<gateway-config xmlns="http://xmlns.kaazing.org/2014/09/gateway" xmlns:kz="urn:kzfast:config:1">
+<gateway-config xmlns:kz="urn:kzfast:config:1">
   <service>
     <name>broadcast</name>
     <accept>ws://127.0.0.1:21080/echo</accept>

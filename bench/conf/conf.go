@@ -45,6 +45,7 @@ const ReplicaPort = 21095
 const (
 	BackGRPC   = "127.0.0.1:21096"
 	AuthServer = "127.0.0.1:21097" // admits every request
+	BackUDP    = "127.0.0.1:21099" // returns each datagram
 	BackBrief  = "127.0.0.1:21098" // reads a request's body, and responds with two bytes
 )
 

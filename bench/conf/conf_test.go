@@ -35,9 +35,6 @@ func TestAddresses(t *testing.T) {
 			switch tok := tok.(type) {
 			case xml.StartElement:
 				element = tok.Name.Local
-				if !slices.Contains([]string{"http://xmlns.kaazing.org/2014/09/gateway", "urn:kzfast:config:1"}, tok.Name.Space) {
-					t.Errorf("%s: element %s in namespace %q", e.Name(), element, tok.Name.Space)
-				}
 			case xml.EndElement:
 				element = ""
 			case xml.CharData:

@@ -1,14 +1,21 @@
 <?xml version="1.0" encoding="UTF-8"?>
 <!-- Every service of the table of make benchpublish, in one gateway that mixed traffic can age. Give the certificate and the
-     directory of files: -D store=FILE.pem -D pages=DIR. The runner removes the comment marks around an option that a row needs. -->
-<gateway-config xmlns="http://xmlns.kaazing.org/2014/09/gateway" xmlns:kz="urn:kzfast:config:1">
-  <!-- <kz:gateway><kz:access.log>${log}</kz:access.log></kz:gateway> -->
+     directory of files: -D store=FILE.pem -D pages=DIR. A comment that starts with a label holds what only some rows need. -->
+<gateway-config xmlns:kz="urn:kzfast:config:1">
+  <!-- log: <kz:gateway><kz:access.log>${log}</kz:access.log></kz:gateway> -->
   <service>
     <name>proxy</name>
     <accept>ws://127.0.0.1:21080/echo</accept>
     <accept>wss://127.0.0.2:21080/echo</accept>
     <connect>ws://127.0.0.1:21090/echo</connect>
     <type>proxy</type>
+  </service>
+  <service>
+    <name>app</name>
+    <accept>http://127.0.0.1:21080/app</accept>
+    <accept>https://127.0.0.2:21080/app</accept>
+    <connect>http://127.0.0.1:21090/app</connect>
+    <type>http.proxy</type>
   </service>
   <service>
     <name>echo</name>
@@ -38,7 +45,7 @@
     <balance>wss://127.0.0.2:21080/member</balance>
     <type>echo</type>
   </service>
-  <!-- <service>
+  <!-- broadcast: <service>
     <name>broadcast</name>
     <accept>ws://127.0.0.1:21080/all</accept>
     <accept>wss://127.0.0.2:21080/all</accept>
@@ -57,7 +64,7 @@
     <accept>http://127.0.0.1:21080/origin/</accept>
     <connect>http://127.0.0.1:21094/origin/</connect>
     <type>http.proxy</type>
-    <!-- <properties><kz:compression>on</kz:compression></properties> -->
+    <!-- gzip: <properties><kz:compression>on</kz:compression></properties> -->
   </service>
   <service>
     <name>tcp</name>
@@ -65,6 +72,12 @@
     <connect>tcp://127.0.0.1:21094</connect>
     <type>proxy</type>
   </service>
+  <!-- udp: <service>
+    <name>udp</name>
+    <accept>udp://127.0.0.1:21080</accept>
+    <connect>udp://127.0.0.1:21099</connect>
+    <type>proxy</type>
+  </service> -->
   <service>
     <name>file</name>
     <accept>http://127.0.0.1:21080/file/</accept>

@@ -1,6 +1,6 @@
 <?xml version="1.0" encoding="UTF-8"?>
 <!-- Pages of a web server behind the gateway, and files of its own: workloads page and file. Say where the files are: -D pages=DIR -->
-<gateway-config xmlns="http://xmlns.kaazing.org/2014/09/gateway">
+<gateway-config>
   <service>
     <name>page</name>
     <accept>http://127.0.0.1:21080/page/</accept>

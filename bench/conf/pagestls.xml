@@ -1,7 +1,7 @@
 <?xml version="1.0" encoding="UTF-8"?>
 <!-- Pages of a web server behind the gateway, and files of its own: workloads page-tls and file-tls. Say where the files are, and give
      the certificate and its key: -D pages=DIR -D store=FILE.pem -->
-<gateway-config xmlns="http://xmlns.kaazing.org/2014/09/gateway">
+<gateway-config>
   <service>
     <name>page</name>
     <accept>https://127.0.0.1:21080/page/</accept>

@@ -1,6 +1,6 @@
 <?xml version="1.0" encoding="UTF-8"?>
 <!-- The same fan-out for clients without WebSocket: workloads idle-sse and idle-wse. An echo for echo-wse. -->
-<gateway-config xmlns="http://xmlns.kaazing.org/2014/09/gateway">
+<gateway-config>
   <service>
     <name>broadcast ws</name>
     <accept>ws://127.0.0.1:21080/echo</accept>

@@ -1,6 +1,6 @@
 <?xml version="1.0" encoding="UTF-8"?>
-<!-- WebSocket in, WebSocket out, what nginx and HAProxy do: workloads proxy and idle-proxy. -->
-<gateway-config xmlns="http://xmlns.kaazing.org/2014/09/gateway">
+<!-- WebSocket in, WebSocket out, what nginx and HAProxy do: workloads proxy, proxy-packed and idle-proxy. -->
+<gateway-config>
   <service>
     <name>proxy</name>
     <accept>ws://127.0.0.1:21080/echo</accept>

@@ -1,7 +1,7 @@
 <?xml version="1.0" encoding="UTF-8"?>
 <!-- One of three members behind a public address, which answers by itself: workload public-echo. Start it with
      -D member=1, 2 and 3. At direct.example.com clients ask a member without a balancer. -->
-<gateway-config xmlns="http://xmlns.kaazing.org/2014/09/gateway">
+<gateway-config>
   <cluster>
     <name>bench</name>
     <accept>tcp://127.0.0.${member}:21085</accept>

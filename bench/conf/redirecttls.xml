@@ -1,6 +1,6 @@
 <?xml version="1.0" encoding="UTF-8"?>
 <!-- The balancer over TLS: workloads redirect-tls and redirect-tls-resumed. Give the certificate and its key: -D store=FILE.pem -->
-<gateway-config xmlns="http://xmlns.kaazing.org/2014/09/gateway">
+<gateway-config>
   <service>
     <name>balancer</name>
     <accept>wss://127.0.0.1:21080/echo</accept>

@@ -100,7 +100,7 @@ func (b *browsers) probe() error {
 	g, e := b.g, &echoer{g: b.g}
 	g.config = g.config.Clone()
 	g.config.NextProtos = nil
-	socket, err := g.open(1, e, g.o.Browser.upgradeRequest(wire.AppendRequest(nil, g.to.host, g.o.Browser.Probe, g.key), g.to.host))
+	socket, err := g.open(1, e, g.o.Browser.upgradeRequest(wire.AppendRequest(nil, g.to.host, g.o.Browser.Probe, g.key), g.to.host, true))
 	if err != nil {
 		return err
 	}

@@ -32,10 +32,14 @@ func (b *Browser) cookies(client int) (crumbs []string) {
 }
 
 // upgradeRequest adds a browser's headers to a WebSocket handshake.
-func (b *Browser) upgradeRequest(request []byte, host string) []byte {
-	request = fmt.Appendf(bytes.TrimSuffix(request, []byte("\r\n")), "Pragma: no-cache\r\nCache-Control: no-cache\r\nUser-Agent: %s\r\nOrigin: https://%s\r\n"+
+func (b *Browser) upgradeRequest(request []byte, host string, secure bool) []byte {
+	origin := "http://" + host
+	if secure {
+		origin = "https://" + host
+	}
+	request = fmt.Appendf(bytes.TrimSuffix(request, []byte("\r\n")), "Pragma: no-cache\r\nCache-Control: no-cache\r\nUser-Agent: %s\r\nOrigin: %s\r\n"+
 		"Accept-Encoding: %s\r\nAccept-Language: %s\r\nSec-WebSocket-Extensions: permessage-deflate; client_max_window_bits",
-		userAgent, host, acceptEncoding, acceptLanguage)
+		userAgent, origin, acceptEncoding, acceptLanguage)
 	separator := "\r\nCookie: "
 	for _, crumb := range b.cookies(0) {
 		request, separator = append(request, separator+crumb...), "; "

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"time"
 
 	"github.com/kzfast/kzfast/bench/wire"
 )
@@ -39,21 +38,17 @@ const variants = 16
 
 // packedEcho is a closed loop with one message of each client in flight.
 func (g *generator) packedEcho() error {
-	var count int64
 	p := &packer{g: g}
-	p.heard = func(c *conn, next int) {
-		count++
-		g.write(c, p.messages[next].frame)
-	}
-	conns, err := p.open()
-	if err != nil {
+	l := &closedLoop{g: g, what: "compressed echo", send: func(c *conn) { g.write(c, p.messages[p.clients[c].next].frame) }}
+	p.heard = func(c *conn, _ int) { l.answered(c) }
+	var err error
+	if l.conns, err = p.open(); err != nil {
 		return err
 	}
-	for i, c := range conns {
+	for i, c := range l.conns {
 		p.clients[c].next = i % variants
-		g.write(c, p.messages[i%variants].frame)
 	}
-	return g.steady("compressed echo", &count, func(time.Time) {})
+	return l.run()
 }
 
 // open makes the messages and opens all connections.
@@ -66,8 +61,11 @@ func (p *packer) open() ([]*conn, error) {
 		}
 		p.messages = append(p.messages, m)
 	}
-	request := bytes.TrimSuffix(g.request, []byte("\r\n"))
-	request = append(bytes.Clone(request), "Sec-WebSocket-Extensions: permessage-deflate; server_no_context_takeover; client_no_context_takeover\r\n\r\n"...)
+	request := g.request
+	if g.o.Browser == nil { // a browser's handshake has an offer
+		request = bytes.Clone(bytes.TrimSuffix(request, []byte("\r\n")))
+		request = append(request, "Sec-WebSocket-Extensions: permessage-deflate; server_no_context_takeover; client_no_context_takeover\r\n\r\n"...)
+	}
 	conns, err := g.open(g.o.Conns, p, request)
 	p.clients = map[*conn]*unpacking{}
 	for _, c := range conns {

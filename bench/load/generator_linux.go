@@ -92,6 +92,8 @@ func (g *generator) run() (err error) {
 			return g.packedEcho()
 		}
 		return g.echo()
+	case Datagram:
+		return g.datagrams()
 	case Idle:
 		return g.idle()
 	case Redirect, Handshake, OpenClose:
@@ -129,7 +131,7 @@ func (g *generator) run() (err error) {
 		}
 		return g.end(s, 0)
 	}
-	return fmt.Errorf("mode %q: want echo, idle, redirect, handshake, join, open-close, overload, broadcast, hold, stay, page, browse or events", g.o.Mode)
+	return fmt.Errorf("mode %q: want echo, datagram, idle, redirect, handshake, join, open-close, overload, broadcast, hold, stay, page, browse or events", g.o.Mode)
 }
 
 // arm prepares what connections need: the poller, the opening handshake and the
@@ -153,7 +155,7 @@ func (g *generator) arm() (err error) {
 	g.key = base64.StdEncoding.EncodeToString(random[:16])
 	g.request = wire.AppendRequest(nil, g.to.host, g.to.path, g.key)
 	if g.o.Browser != nil {
-		g.request = g.o.Browser.upgradeRequest(g.request, g.to.host)
+		g.request = g.o.Browser.upgradeRequest(g.request, g.to.host, g.config != nil)
 	}
 	if g.o.Mode == Redirect {
 		g.request = append(follows(g.request, redirectAlways), "\r\n"...)

@@ -25,6 +25,7 @@ const (
 	Page      Mode = "page"      // one page is asked for again and again
 	Browse    Mode = "browse"    // browsers send requests over HTTP/2, in rounds
 	Events    Mode = "events"    // browsers receive events over HTTP/2 from a backend at Publish, in rounds
+	Datagram  Mode = "datagram"  // UDP datagrams go and come back
 	Overload  Mode = "overload"  // as Handshake, but clients arrive at Rate whatever the server does, and give up after Patience
 
 	OpenClose Mode = "open-close" // new connection, upgrade request, 101, one echo, closing handshake, EOF; in rounds
@@ -105,9 +106,9 @@ func (o *Options) churns() bool {
 // hasRounds reports whether the run can be divided into rounds.
 func (o *Options) hasRounds() bool {
 	if o.Mode == Echo || o.Mode == Page || o.Mode == Hold {
-		return o.Kind == "ws" && !o.Deflate
+		return o.Kind == "ws"
 	}
-	return o.Mode == Join || o.Mode == Broadcast || o.Mode == Browse || o.Mode == Events || o.churns() && o.Rate == 0
+	return o.Mode == Join || o.Mode == Datagram || o.Mode == Broadcast || o.Mode == Browse || o.Mode == Events || o.churns() && o.Rate == 0
 }
 
 // hasTotal reports whether the run can end after Total operations.

@@ -46,12 +46,8 @@ func (b *Bench) nchanCommand(e *entrant) (args []string, missing string) {
 		return nil, "nchan is not installed (apt-get install " + nchanPackage + ")"
 	}
 	args = b.mixedNginx(e)
-	if !slices.Contains(args, "-g") {
-		args = append(args, "-g", "")
-	}
 	args[0] = debianNginx
-	args[slices.Index(args, "-g")+1] += "load_module " + nchanModule + ";"
-	return args, ""
+	return withModule(args, nchanModule), ""
 }
 
 // broadcastTurns keeps the subscribers of the previous contest if it had the same URL, because connecting them takes seconds.

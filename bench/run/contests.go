@@ -67,6 +67,8 @@ func requests(addr, folder, name string, conns int) load.Options {
 const (
 	proxiedWS  = "ws://" + conf.Front + "/echo"
 	proxiedWSS = "wss://" + conf.FrontTLS + "/echo"
+	appWS      = "ws://" + conf.Front + "/app" // by an http.proxy
+	appWSS     = "wss://" + conf.FrontTLS + "/app"
 	echoedWS   = "ws://" + conf.Front + "/self"
 	echoedWSS  = "wss://" + conf.FrontTLS + "/self"
 )
@@ -84,17 +86,24 @@ func cpuLine(title string, limit float64, peer string) []headlineLine {
 // contests lists all, in the order of the table.
 func contests() []contest {
 	return withH2load(slices.Concat(newClientContests(), proxiedSiteContests(), grpcContests(), staticSiteContests(), siteSizeContests(),
-		broadcastContests(), messageContests(), calmContests(), httpContests(), fleetContests(), idleContests(), gnetContests(), checkContests()))
+		broadcastContests(), messageContests(), datagramContests(), calmContests(), httpContests(), fleetContests(), idleContests(), gnetContests(), checkContests()))
 }
 
 func messageContests() []contest {
 	busy := messages(proxiedWS, 1000, 125)
+	compressed := func(size int) load.Options {
+		o := fromBrowsers(messages(proxiedWS, 20, size))
+		o.Deflate = true
+		return o
+	}
 	return []contest{
 		{name: "busy", load: busy, peers: allPeers, lines: cpuLine("message under load", 0.9, betterPeer)},
 		{name: "busy-no-ring", setup: withoutRing, load: busy, peers: defaultPeers, lines: cpuLine("message under load, without io_uring", 0.95, "nginx")},
 		{name: "busy-tls", load: messages(proxiedWSS, 1000, 125), peers: allPeers, lines: cpuLine("message under load, over TLS", 0.75, "nginx")},
 		{name: "message-64k", load: messages(proxiedWS, 20, 64<<10), peers: allPeers, lines: cpuLine("message of 64 KiB", 1, betterPeer)},
 		{name: "message-64k-tls", load: messages(proxiedWSS, 20, 64<<10), peers: allPeers, lines: cpuLine("message of 64 KiB, over TLS", 0.9, betterPeer)},
+		{name: "compressed-100k", load: compressed(100000), peers: allPeers, lines: cpuLine("compressed text of 100 kB, passed through", 1.5, betterPeer)},
+		{name: "compressed-10k", load: compressed(10000), peers: allPeers, lines: cpuLine("compressed text of 10 kB, passed through", 0, "")},
 		{name: "echo", load: messages(echoedWS, 1000, 125), peers: []string{"uwebsockets"}, lines: cpuLine("message echoed without a backend", 0.95, "uwebsockets")},
 	}
 }
@@ -135,8 +144,8 @@ func httpContests() []contest {
 		{name: "page", load: page, peers: allPeers, lines: cpuLine("page of 2 kB", 0.95, betterPeer)},
 		{name: "page-log", setup: accessLog, load: page, peers: allPeers, lines: cpuLine("page of 2 kB, with an access log", 1, "nginx")},
 		{name: "page-gzip", setup: compression, load: compressed, peers: nginxPeers, lines: cpuLine("page of 50 kB, compressed by the proxy", 1, "nginx")},
-		{name: "download-http", load: requests(conf.Front, "origin", largeFile, 4), peers: allPeers, lines: cpuLine("download of 10 MB by HTTP", 1.2, tunedHAProxy)},
-		{name: "download-tcp", load: requests(conf.FrontTCP, "origin", largeFile, 4), peers: []string{"haproxy", tunedHAProxy}, lines: cpuLine("download of 10 MB by TCP", 1.2, tunedHAProxy)},
+		{name: "download-http", load: requests(conf.Front, "origin", largeFile, 4), peers: allPeers, lines: cpuLine("download of 10 MB by HTTP", 0.9, betterPeer)},
+		{name: "download-tcp", load: requests(conf.FrontTCP, "origin", largeFile, 4), peers: []string{"haproxy", tunedHAProxy}, lines: cpuLine("download of 10 MB by TCP", 0.9, betterPeer)},
 		{name: "file", load: cached, peers: nginxPeers, lines: cpuLine("static file of 2 kB", 0, "")},
 		{name: "file-300k", load: requests(conf.Front, "file", mediumFile, 20), peers: nginxPeers, lines: cpuLine("static file of 300 kB", 1.1, betterPeer)},
 		{name: "file-10m", load: requests(conf.Front, "file", largeFile, 4), peers: nginxPeers, lines: cpuLine("static file of 10 MB", 1.1, betterPeer)},
@@ -163,14 +172,17 @@ func waiting(o load.Options) load.Options {
 }
 
 func newClientContests() []contest {
-	plain := load.Options{Mode: load.Join, URL: proxiedWS, Conns: 64, Extra: 1000}
-	full := load.Options{Mode: load.Join, URL: proxiedWSS, Conns: 32, Extra: 250}
+	plain := fromBrowsers(load.Options{Mode: load.Join, URL: proxiedWS, Conns: 64, Extra: 1000})
+	full := fromBrowsers(load.Options{Mode: load.Join, URL: proxiedWSS, Conns: 32, Extra: 250})
+	app, secureApp := plain, full
+	app.URL, secureApp.URL = appWS, appWSS
 	resumed := full
 	resumed.Resume = true
+	// No browser follows the redirect of a WebSocket, so these are the handshakes of a client library.
 	redirect := load.Options{Mode: load.Redirect, URL: "ws://" + conf.Front + "/member", Conns: 64, Location: redirectTarget, Cookie: true}
 	secure := redirect
 	secure.URL, secure.Location, secure.Resume = "wss://"+conf.FrontTLS+"/member", secureTarget, true
-	openClose := load.Options{Mode: load.OpenClose, URL: proxiedWS, Conns: 64}
+	openClose := fromBrowsers(load.Options{Mode: load.OpenClose, URL: proxiedWS, Conns: 64})
 	balancers := append([]string{"nginx", tunedNginx, "haproxy"}, variantNames()...)
 	// With multi_accept, established clients would wait for all the new ones.
 	stormPeers := []string{"nginx", deferredNginx, "haproxy", deferredHAProxy}
@@ -180,20 +192,24 @@ func newClientContests() []contest {
 	sharedStorm := storm
 	sharedStorm.Rate = 1000
 	return []contest{
-		{name: "new-websocket", setup: fastDials, load: plain, peers: balancers, lines: cpuLine("new proxied WebSocket, until its first echo", 1.05, betterPeer)},
+		{name: "new-websocket", setup: fastDials, load: plain, peers: balancers, lines: cpuLine("a browser's new WebSocket at a `proxy`", 1.1, betterPeer)},
+		{name: "new-websocket-http", setup: fastDials, load: app, peers: balancers, lines: cpuLine("a browser's new WebSocket at an `http.proxy`", 1, betterPeer)},
 		{name: "new-websocket-queued", setup: fastDials, load: waiting(plain), turn: 50 * time.Millisecond, peers: balancers,
-			lines: cpuLine("new proxied WebSocket, with 500 clients waiting", 0.9, betterPeer)},
+			lines: cpuLine("new WebSocket at a `proxy`, with 500 clients waiting", 0.9, betterPeer)},
+		{name: "new-websocket-http-queued", setup: fastDials, load: waiting(app), turn: 50 * time.Millisecond, peers: balancers,
+			lines: cpuLine("new WebSocket at an `http.proxy`, with 500 clients waiting", 0.9, betterPeer)},
 		{name: "new-websocket-queued-tls", setup: handshakes, load: waiting(full), turn: 100 * time.Millisecond, peers: balancers,
-			lines: cpuLine("new proxied WebSocket over TLS, with 500 clients waiting", 0.9, betterPeer)},
+			lines: cpuLine("new WebSocket over TLS, with 500 clients waiting", 0.9, betterPeer)},
 		{name: "open-close", setup: fastDials, load: openClose, peers: balancers, lines: cpuLine("proxied WebSocket, from open to close", 1.12, betterPeer)},
 		{name: "redirect", load: redirect, peers: balancers, lines: cpuLine("new client, redirected to a member", 0.9, betterPeer)},
 		{name: "redirect-queued", load: waiting(redirect), peers: balancers, lines: cpuLine("redirect, with 500 clients waiting", 0.9, betterPeer)},
 		{name: "redirect-resumed", setup: handshakes, load: secure, peers: balancers, lines: cpuLine("redirect over TLS, resumed session", 1, betterPeer)},
-		{name: "tls-full", setup: handshakes, load: full, peers: balancers, lines: cpuLine("new proxied WebSocket, full TLS handshake", 1, betterPeer)},
-		{name: "tls-resumed", setup: handshakes, load: resumed, peers: balancers, lines: cpuLine("new proxied WebSocket, resumed TLS session", 1, betterPeer)},
-		{name: "storm", pacing: oneByOne, load: storm, peers: stormPeers, lines: []headlineLine{{"p99 latency of established clients in a storm of handshakes", p99Ratio, goal{0.5, betterPeer}}}},
+		{name: "tls-full", setup: handshakes, load: full, peers: balancers, lines: cpuLine("new WebSocket at a `proxy`, full TLS handshake", 0.95, otherCheckout)},
+		{name: "tls-full-http", setup: handshakes, load: secureApp, peers: balancers, lines: cpuLine("new WebSocket at an `http.proxy`, full TLS handshake", 0.95, otherCheckout)},
+		{name: "tls-resumed", setup: handshakes, load: resumed, peers: balancers, lines: cpuLine("new WebSocket at a `proxy`, resumed TLS session", 1, betterPeer)},
+		{name: "storm", pacing: oneByOne, load: storm, peers: stormPeers, lines: []headlineLine{{"p99 latency of established clients in a storm of handshakes", p99Ratio, goal{1, "nginx"}}}},
 		{name: "storm-two", pacing: oneByOne, setup: twoLoops, load: sharedStorm, peers: stormPeers, lines: []headlineLine{{"p99 latency in that storm, two loops", p99Ratio, goal{1.1, betterPeer}}}},
-		{name: "overload", pacing: oneByOne, setup: overloaded, load: load.Options{Mode: load.Overload, URL: proxiedWSS, Conns: 16}, peers: defaultPeers, rounds: 2,
+		{name: "overload", pacing: oneByOne, setup: overloaded, load: fromBrowsers(load.Options{Mode: load.Overload, URL: proxiedWSS, Conns: 16}), peers: defaultPeers, rounds: 2,
 			lines: []headlineLine{{"clients admitted under overload, as a share of capacity", goodput, goal{limit: 80}}}},
 	}
 }
@@ -208,7 +224,7 @@ func idleContests() []contest {
 		{name: "wakeups", setup: twoLoops, load: held, peers: defaultPeers, rounds: 2, pacing: together, lines: []headlineLine{{"wake-ups a second while idle, two loops", wakeups, goal{limit: 30}}}},
 		{name: "idle", setup: fresh, rounds: 6, load: idle(echoedWS, 15000), peers: []string{"uwebsockets"}, lines: []headlineLine{{"memory per idle client, no backend", memory, goal{1, "uwebsockets"}}}},
 		{name: "idle-tls", setup: fresh, rounds: 1, load: idle(echoedWSS, 10000), lines: []headlineLine{{"memory per idle TLS client, no backend", memory, goal{limit: 550}}}},
-		{name: "idle-proxy", setup: fresh, load: idle(proxiedWS, maxPairs), peers: defaultPeers, rounds: 1, lines: []headlineLine{{"memory per idle client, with its backend connection", memory, goal{}}}},
+		{name: "idle-proxy", setup: fresh, load: fromBrowsers(idle(proxiedWS, maxPairs)), peers: defaultPeers, rounds: 1, lines: []headlineLine{{"memory per idle client, with its backend connection", memory, goal{}}}},
 		{name: "upgrade", setup: upgrading, load: upgrade, rounds: 3, pacing: oneByOne, lines: []headlineLine{{"stall in an upgrade, per connection", stall, goal{limit: 14}}}},
 	}
 }

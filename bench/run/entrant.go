@@ -98,6 +98,8 @@ func (b *Bench) newEntrantAt(ctx context.Context, name string, s setup, port int
 		e.args, e.leftOut = b.siteKzfast(ctx, e)
 	case e.isKzfast():
 		e.args, e.leftOut = b.mixedKzfast(ctx, e)
+	case e.program() == "nginx" && s == datagrams:
+		e.args, e.leftOut = b.streamCommand(e)
 	case e.program() == "nginx":
 		e.args = b.mixedNginx(e)
 	case e.program() == "haproxy":
@@ -120,8 +122,8 @@ func (b *Bench) mixedKzfast(ctx context.Context, e *entrant) (args []string, rej
 	if err != nil {
 		panic(err) // a file of ours
 	}
-	if option, ok := map[setup]string{accessLog: "kz:access.log", compression: "kz:compression", broadcasting: "service>[^!]*</service"}[e.setup]; ok {
-		text = regexp.MustCompile(`<!-- (<.*`+option+`.*>) -->`).ReplaceAll(text, []byte("$1"))
+	if label, ok := map[setup]string{accessLog: "log", compression: "gzip", broadcasting: "broadcast", datagrams: "udp"}[e.setup]; ok {
+		text = regexp.MustCompile(`(?s)<!-- `+label+`: (.*?) -->`).ReplaceAll(text, []byte("$1"))
 	}
 	if e.setup == manyBackends {
 		text = []byte(withFleets(string(text)))
@@ -129,7 +131,9 @@ func (b *Bench) mixedKzfast(ctx context.Context, e *entrant) (args []string, rej
 	config := b.write(e.name+".mixed.xml", e.withOwnAddresses(string(text)))
 	defines := []string{"-D", "store=" + b.store(), "-D", "pages=" + b.pages(), "-D", "log=" + b.accessLog(e)}
 	program := b.bin(e.program())
-	if out, err := exec.CommandContext(ctx, program, slices.Concat([]string{"check", config}, defines)...).CombinedOutput(); err != nil {
+	check := exec.CommandContext(ctx, program, slices.Concat([]string{"check", config}, defines)...)
+	check.Env = append(os.Environ(), currentDefaults)
+	if out, err := check.CombinedOutput(); err != nil {
 		first, _, _ := strings.Cut(strings.TrimSpace(string(out)), "\n")
 		first = cmp.Or(regexp.MustCompile(`.* error: .*`).FindString(string(out)), first) // notes and warnings may precede it
 		first, _, _ = strings.Cut(first, ";")                                             // a list of all options may follow

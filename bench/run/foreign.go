@@ -5,6 +5,7 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/kzfast/kzfast/bench/conf"
@@ -50,12 +51,20 @@ const nginxTLS = ` ssl;
 		ssl_certificate %[1]s;
 		ssl_certificate_key %[1]s`
 
+// nginxForwarded tells the backend about the client, as kzfast does by default.
+const nginxForwarded = `
+			proxy_set_header Host $http_host;
+			proxy_set_header X-Real-IP $remote_addr;
+			proxy_set_header X-Forwarded-For $remote_addr;
+			proxy_set_header X-Forwarded-Proto $scheme;
+			proxy_set_header X-Forwarded-Host $http_host;`
+
 // nginxUpgrade passes a WebSocket on to the server or the group before it.
 const nginxUpgrade = `;
 			proxy_http_version 1.1;
 			proxy_set_header Upgrade $http_upgrade;
 			proxy_set_header Connection upgrade;
-			proxy_read_timeout 1h;`
+			proxy_read_timeout 1h;` + nginxForwarded
 
 func nginx(b *Bench, r Role) []string {
 	var does, secure, group string
@@ -77,7 +86,7 @@ func nginx(b *Bench, r Role) []string {
 		group = "	upstream back { server " + conf.BackHTTP + "; keepalive 50; }"
 		does = `proxy_pass http://back;
 			proxy_http_version 1.1;
-			proxy_set_header Connection "";`
+			proxy_set_header Connection "";` + nginxForwarded
 	case File, FileTLS:
 		does = "root " + b.Out + ";"
 	default:
@@ -99,6 +108,22 @@ func (b *Bench) nginxWith(name string, workers int, multiAccept bool, http strin
 	}
 	return args
 }
+
+// withModule makes the nginx that args start load a dynamic module.
+func withModule(args []string, module string) []string {
+	if !slices.Contains(args, "-g") {
+		args = append(args, "-g", "")
+	}
+	args[slices.Index(args, "-g")+1] += "load_module " + module + ";"
+	return args
+}
+
+// haproxyForwarded continues a frontend with the headers of [nginxForwarded]. HAProxy keeps the client's Host anyway.
+const haproxyForwarded = `
+	http-request set-header X-Real-IP %[src]
+	http-request set-header X-Forwarded-For %[src]
+	http-request set-header X-Forwarded-Proto %[ssl_fc,iif(https,http)]
+	http-request set-header X-Forwarded-Host %[req.hdr(host)]`
 
 const haproxyDefaults = `defaults
 	mode http
@@ -126,7 +151,7 @@ backend back
 const haproxyTLS = " ssl crt %s ssl-min-ver TLSv1.3 ciphersuites TLS_AES_128_GCM_SHA256"
 
 func haproxy(b *Bench, r Role) []string {
-	does, secure, servers := "default_backend back", "", ""
+	does, secure, servers := "default_backend back"+haproxyForwarded, "", ""
 	if r.secure() {
 		secure = fmt.Sprintf(haproxyTLS, b.store())
 	}

@@ -73,6 +73,12 @@ func (b *Bench) RunHeadline(ctx context.Context) ([]Sample, error) {
 		return nil, err
 	}
 	defer origin.kill()
+	host, port := split(conf.BackUDP)
+	udp, err := b.launch("back-udpecho", b.LoadCPU, []string{b.bin("floor-c"), "udpecho", host, port}, false) // it is up long before any proxy
+	if err != nil {
+		return nil, err
+	}
+	defer udp.kill()
 	return b.runStages(ctx), ctx.Err()
 }
 

@@ -86,7 +86,7 @@ func TestHeadlineComparesWithAnotherCheckout(t *testing.T) {
 }
 
 func TestRowsAreSelectedByNameOrFamily(t *testing.T) {
-	for name, want := range map[string]string{"busy": "busy", "control": "busy", "page": "page page-h2load", "message": "message-64k message-64k-tls", "calm-200": "calm-200", "tls": "tls-full tls-resumed", "echo-16k": ""} {
+	for name, want := range map[string]string{"busy": "busy", "control": "busy", "page": "page page-h2load", "message": "message-64k message-64k-tls", "calm-200": "calm-200", "tls": "tls-full tls-full-http tls-resumed", "echo-16k": ""} {
 		b := &Bench{Workloads: []string{name}}
 		var got []string
 		for _, c := range b.contests() {
@@ -101,7 +101,7 @@ func TestRowsAreSelectedByNameOrFamily(t *testing.T) {
 func TestEveryGoalNamesAPeerOfItsRow(t *testing.T) {
 	for _, c := range contests() {
 		for _, l := range c.lines {
-			if l.goal.peer != "" && l.goal.peer != betterPeer && !slices.Contains(c.peers, l.goal.peer) {
+			if l.goal.peer != "" && l.goal.peer != betterPeer && l.goal.peer != otherCheckout && !slices.Contains(c.peers, l.goal.peer) {
 				t.Errorf("%s: the goal is relative to %s, which does not take part", c.name, l.goal.peer)
 			}
 		}

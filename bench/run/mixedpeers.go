@@ -28,7 +28,7 @@ var mixedNginx = template.Must(template.New("nginx").Parse(`	access_log {{if .Lo
 	gzip on;
 {{- end}}
 	proxy_http_version 1.1;
-	proxy_set_header Connection "";
+	proxy_set_header Connection "";` + nginxForwarded + `
 	upstream page { server ` + conf.BackHTTP + `; keepalive 50; }
 	upstream origin { server ` + conf.Origin + `; keepalive 50; }
 {{- range $scheme, $addrs := .Fleets}}
@@ -38,6 +38,7 @@ var mixedNginx = template.Must(template.New("nginx").Parse(`	access_log {{if .Lo
 		listen ` + conf.Front + ` {{template "listen" .}};
 		listen ` + conf.FrontTLS + ` {{template "listen" .}}{{.TLS}};
 		location /echo { proxy_pass http://` + conf.BackWS + nginxUpgrade + ` }
+		location /app { proxy_pass http://` + conf.BackWS + nginxUpgrade + ` }
 		location /page/ { proxy_pass http://page; }
 		location /origin/ { proxy_pass http://origin; }
 {{- range .Levels}}
@@ -77,8 +78,8 @@ frontend front
 	log stdout format raw local0
 	option httplog
 {{- end}}
-	http-request redirect code 302 location {{.Member}} set-cookie ` + peerCookie + ` if { path /member }
-	use_backend echo if { path /echo }
+	http-request redirect code 302 location {{.Member}} set-cookie ` + peerCookie + ` if { path /member }` + haproxyForwarded + `
+	use_backend echo if { path /echo /app }
 	use_backend page if { path_beg /page/ }
 	default_backend origin
 backend echo
@@ -111,7 +112,7 @@ type peerSettings struct {
 	Closes   bool // the connection after a redirect
 
 	GRPC, SignOn bool
-	OneUpstream  bool // for all routes, with which nginx starts much faster
+	OnePool      bool // for all routes
 }
 
 func (b *Bench) peerConfig(e *entrant, mixed, ofSite *template.Template, tls string) (text string, loops int) {
@@ -133,7 +134,7 @@ func (b *Bench) peerConfig(e *entrant, mixed, ofSite *template.Template, tls str
 	t := mixed
 	if e.setup.isSite() {
 		t, s.Pages, s.Routes = ofSite, b.pages(), e.routes()
-		s.OneUpstream, s.GRPC, s.SignOn = e.setup == startingSite, e.setup == grpcSite, e.setup == signOnSite
+		s.OnePool, s.GRPC, s.SignOn = e.setup == startingOnePool, e.setup == grpcSite, e.setup == signOnSite
 	}
 	var out strings.Builder
 	if err := t.Execute(&out, s); err != nil {

@@ -27,7 +27,7 @@ const (
 	javaWake   = 500 * time.Millisecond // least warm-up of a cell: timers of a process that slept are all due at once
 )
 
-// original reads the configurations of kzfast. It writes a converted one beside each, so it gets copies.
+// original reads the configurations of kzfast in its own namespace.
 func original(b *Bench, r Role) []string {
 	name, ok := map[Role]string{Echo: "echo", Redirect: "redirect", Proxy: "proxyws"}[r]
 	if !ok {
@@ -37,7 +37,8 @@ func original(b *Bench, r Role) []string {
 	if err != nil {
 		panic(err) // a file of ours
 	}
-	return []string{filepath.Join(b.Root, originalStart), b.write(fmt.Sprintf("original.%s.%d.xml", name, b.port), atPort(b.port, string(text)))}
+	config := strings.Replace(string(text), "<gateway-config", `<gateway-config xmlns="http://xmlns.kaazing.org/2014/09/gateway"`, 1)
+	return []string{filepath.Join(b.Root, originalStart), b.write(fmt.Sprintf("original.%s.%d.xml", name, b.port), atPort(b.port, config))}
 }
 
 // atPort replaces the port that servers share, in an address or a configuration; 0 leaves it.

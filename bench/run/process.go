@@ -17,6 +17,9 @@ import (
 	"github.com/kzfast/kzfast/bench/conf"
 )
 
+// currentDefaults gives release 1.9.0 the defaults that later builds have anyway.
+const currentDefaults = "KZFAST_DEFAULTS=1.5"
+
 // A process is a server or back end that was started here.
 type process struct {
 	cmd   *exec.Cmd
@@ -69,6 +72,7 @@ func (b *Bench) launch(name string, cpu int, args []string, gctrace bool) (*proc
 	p.cmd.Env = append(os.Environ(), "GOMAXPROCS="+strconv.Itoa(b.Procs))
 	// Caddy saves its configuration and state there, and only later releases have an option against it.
 	p.cmd.Env = append(p.cmd.Env, "XDG_CONFIG_HOME="+b.Out, "XDG_DATA_HOME="+b.Out)
+	p.cmd.Env = append(p.cmd.Env, currentDefaults)
 	p.cmd.Env = append(p.cmd.Env, b.env...)
 	if gctrace {
 		p.cmd.Env = append(p.cmd.Env, "GODEBUG=gctrace=1")

@@ -70,10 +70,10 @@ func ratioTables(rows []ratioRow) string {
 
 var ratioHead = []string{"CPU time, unless named", "ratio", "to"}
 
-// readmeRows stand for the mission: failover, new clients, messages, broadcast and memory. They are fixed, so that no run
-// can choose its best ones.
-var readmeRows = []string{"failover", "failover-tuned", "new-websocket", "new-websocket-queued", "new-websocket-queued-tls", "open-close", "redirect",
-	"tls-full", "browser-message", "busy", "broadcast", "browser-idle-ws"}
+// readmeRows stand for the mission: first the storm of a failover and what each of its clients costs, then messages, broadcast
+// and memory. They are fixed, so that no run can choose its best ones.
+var readmeRows = []string{"failover", "failover-tuned", "new-websocket", "new-websocket-http", "new-websocket-queued", "new-websocket-http-queued",
+	"new-websocket-queued-tls", "open-close", "redirect", "tls-full", "browser-message", "busy", "broadcast", "browser-idle-ws"}
 
 // readmeTable repeats the rows of the mission and the worst losses, with the score of all.
 func readmeTable(rows []ratioRow) string {

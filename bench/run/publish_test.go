@@ -145,7 +145,7 @@ func TestPagesLeadWithTheMissionAndShowTheWorstLosses(t *testing.T) {
 		t.Fatal(err)
 	}
 	const score = "Of 7 rows in all, kzfast wins 2, ties 1 and loses 4. Noise leaves 0 unresolved. 1 of 2 controls are within 3% of 1."
-	wantAll(t, pages[readmePage], "| new proxied WebSocket, until its first echo | 0.90× |",
+	wantAll(t, pages[readmePage], "| a browser's new WebSocket at a `proxy` | 0.90× |",
 		"losses of all rows** | | | | page of 2 kB | **3.00×** | HAProxy | | page of 2 kB, with an access log | **2.00×** | HAProxy | "+
 			"| message at 200 a second, one loop | **1.40×** | HAProxy | "+score)
 	rest := pages[ratiosPage]
@@ -161,13 +161,16 @@ func TestPagesLeadWithTheMissionAndShowTheWorstLosses(t *testing.T) {
 }
 
 func TestPagesLeadWithTheRowsOfAFailover(t *testing.T) {
-	pages, err := published(t, &Report{Samples: againstBoth("open-close", 30, 0)[:3]})
+	pages, err := published(t, &Report{Samples: againstBoth("new-websocket-http", 30, 0)[:3]})
 	if err != nil {
 		t.Fatal(err)
 	}
-	want := []string{"failover time, peers as installed", "failover time, peers tuned for the backend", "new proxied WebSocket, until its first echo",
-		"new proxied WebSocket, with 500 clients waiting", "new proxied WebSocket over TLS, with 500 clients waiting",
-		"proxied WebSocket, from open to close", "new client, redirected to a member"}
+	want := []string{"failover time, peers as installed", "failover time, peers tuned for the backend",
+		"a browser's new WebSocket at a `proxy`", "a browser's new WebSocket at an `http.proxy`",
+		"new WebSocket at a `proxy`, with 500 clients waiting", "new WebSocket at an `http.proxy`, with 500 clients waiting",
+		"new WebSocket over TLS, with 500 clients waiting", "proxied WebSocket, from open to close", "new client, redirected to a member"}
+	lead, _, _ := strings.Cut(pages[readmePage], "The worst losses")
+	wantAll(t, lead, "at an `http.proxy` | **3.00×** | HAProxy |")
 	for _, page := range []string{readmePage, ratiosPage} {
 		var titles []string
 		for _, row := range regexp.MustCompile(`\| ([^|]+) \| (not measured|[*0-9.]+×)`).FindAllStringSubmatch(pages[page], len(want)) {

@@ -9,7 +9,7 @@ var groups = []struct {
 }{
 	{"Lose a member: the failover storm", []string{"failover"}},
 	{"Connect and redirect new clients", []string{"new-websocket", "open-close", "redirect", "tls", "storm"}},
-	{"Send messages", []string{"browser-message", "browser-event", "busy", "message", "echo", "browser-latency"}},
+	{"Send messages", []string{"browser-message", "browser-event", "busy", "message", "compressed", "echo", "udp", "browser-latency"}},
 	{"Broadcast to 10,000 subscribers", []string{"broadcast"}},
 	{"Hold many clients", []string{"browser-idle", "idle"}},
 	{"Proxy requests", []string{"browser-page", "browser-cookies", "browser-post", "browser-jwt", "forward-auth", "grpc", "browser-routes", "browser-backends",

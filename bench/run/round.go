@@ -106,7 +106,7 @@ func (b *Bench) sideOf(ctx context.Context, e *entrant, o load.Options) *side {
 	switch {
 	case e.err != nil:
 		return &side{err: e.err}
-	case e.setup == startingSite:
+	case e.setup.isStarting():
 		return &side{turn: func() (*load.Result, error) { return b.startup(ctx, e) }}
 	case o.Mode == load.Overload:
 		return &side{turn: b.inNewProcess(ctx, e, o, b.overload)}
@@ -119,7 +119,7 @@ func (b *Bench) sideOf(ctx context.Context, e *entrant, o load.Options) *side {
 	switch {
 	case o.Flood > 0:
 		return aloneSide(p, o.PID)
-	case e.setup == scrapedSite:
+	case e.setup == siteAtRest && o.Mode == load.Echo:
 		return &side{turn: func() (*load.Result, error) { return playDuringScrape(ctx, e, p) }, stop: p.stop}
 	}
 	return &side{turn: p.play, stop: p.stop}

@@ -43,6 +43,7 @@ var (
 	startMemory = gauge{func(r *load.Result) float64 { return float64(r.Startup.Memory) / 1e6 }, " MB", absolute, statUnit{"B", 1e6}}
 	memory      = gauge{(*load.Result).PerConn, " B", absolute, statUnit{"B/conn", 1}}
 	wakeups     = gauge{func(r *load.Result) float64 { return float64(r.Wakeups) / r.Elapsed.Seconds() }, "", absolute, statUnit{"wakeups/s", 1}}
+	coreShare   = gauge{func(r *load.Result) float64 { return 100 * r.ServerCPU.Seconds() / r.Elapsed.Seconds() }, "%", relative, statUnit{"core-%", 1}}
 	stall       = gauge{func(r *load.Result) float64 { return r.Latency.Max / float64(r.Options.Conns+r.Options.Extra) }, " µs", absolute, statUnit{"stall-ns/conn", 1e3}}
 	goodput     = gauge{func(r *load.Result) float64 { return 100 * r.PerSecond() / capacity(r) }, "%", share, statUnit{"admitted-%", 1}}
 )

@@ -74,7 +74,7 @@ func Servers() []Server {
 		{Name: "floor-c", command: floorC},
 		{Name: "floor-go", Go: true, command: plain("floor-go", Echo)},
 		{Name: "kzfast", Go: true, command: kzfast("kzfast", "", roles)},
-		{Name: "kzfast-ws", Go: true, Proxy: true, Rest: 11 * time.Second, command: kzfast("kzfast", "", map[Role]string{Proxy: "proxyws", Packed: "proxypacked", EchoTLS: "proxytls"})},
+		{Name: "kzfast-ws", Go: true, Proxy: true, Rest: 11 * time.Second, command: kzfast("kzfast", "", map[Role]string{Proxy: "proxyws", Packed: "proxyws", EchoTLS: "proxytls"})},
 		{Name: "kzfast-cluster", Go: true, Proxy: true, Rest: 11 * time.Second, At: conf.Public, command: kzfast("kzfast", "", map[Role]string{PublicEcho: "public", Public: "publicproxy"})},
 		{Name: "kzfast-direct", Go: true, At: conf.Direct, command: kzfast("kzfast", "", map[Role]string{PublicEcho: "public"})},
 		{Name: "kzfast-copy", Go: true, At: conf.Direct, command: kzfast("kzfast", "", map[Role]string{PublicEcho: "public"})},

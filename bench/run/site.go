@@ -6,13 +6,14 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"text/template"
 
 	"github.com/kzfast/kzfast/bench/conf"
 )
 
-// A route sends the requests below /Name to its backends. Under load, it has a connection pool of its own in every server.
+// A route sends the requests below /Name to its backends.
 type route struct {
 	Name     string
 	Backends []string
@@ -34,9 +35,9 @@ func (e *entrant) routes() []route {
 		return []route{{"app", pages}}
 	case e.setup == siteOfRoutes || e.name == fewerRoutes:
 		return numbered(largeSite)
-	case e.setup == startingSite:
+	case e.setup.isStarting():
 		return numbered(hugeSite)
-	case e.setup == scrapedSite:
+	case e.setup == siteAtRest:
 		return append(numbered(hugeSite), route{"echo", []string{conf.BackWS}})
 	}
 	return []route{{"app", pages}, {"private", pages}, {"submit", []string{conf.BackBrief}}, {"echo", []string{conf.BackWS}}, {"events", []string{e.eventBackend()}}}
@@ -113,7 +114,10 @@ func (b *Bench) siteKzfast(ctx context.Context, e *entrant) (args []string, reje
 	if err := cmd.Run(); err != nil {
 		return nil, fmt.Sprintf("`kzfast new` failed: %v: %.200q", err, complaint.String())
 	}
-	text := out.String()
+	text := strings.Replace(out.String(), ` kz:defaults="1.4"`, "", 1) // of release 1.9.0; see currentDefaults
+	if e.setup == siteOfRoutes || e.setup == siteAtRest || e.setup == startingSite {
+		text = withoutPool(text)
+	}
 	if e.setup == site {
 		const private = "/private</accept>"
 		before, after, _ := strings.Cut(text, private)
@@ -121,6 +125,16 @@ func (b *Bench) siteKzfast(ctx context.Context, e *entrant) (args []string, reje
 		text = before + private + strings.Replace(after, "</security>", siteRealm+"</security>", 1)
 	}
 	return []string{b.bin(e.program()), "-config", b.write(e.siteConfig(), text)}, ""
+}
+
+var sharedPool = regexp.MustCompile(`(?s)<kz:pool>\s*<name>(.*?)</name>\s*<connect>(.*?)</connect>\s*</kz:pool>`)
+
+// withoutPool gives each route a pool of its own. kzfast new writes one pool for the routes that have the same backend.
+func withoutPool(config string) string {
+	for _, pool := range sharedPool.FindAllStringSubmatch(config, -1) {
+		config = strings.NewReplacer(pool[0], "", "pool://"+pool[1]+"/", pool[2]+"/").Replace(config)
+	}
+	return config
 }
 
 // The peers do what that configuration does: they keep connections on both sides, tell the backend about the client, pass
@@ -132,14 +146,9 @@ var siteNginx = template.Must(template.New("nginx").Parse(`	access_log off;
 	map $http_upgrade $upgrading { default upgrade; "" ""; }
 	proxy_http_version 1.1;
 	proxy_read_timeout 1h;
-	proxy_set_header Host $http_host;
 	proxy_set_header Upgrade $http_upgrade;
-	proxy_set_header Connection $upgrading;
-	proxy_set_header X-Real-IP $remote_addr;
-	proxy_set_header X-Forwarded-For $remote_addr;
-	proxy_set_header X-Forwarded-Proto https;
-	proxy_set_header X-Forwarded-Host $http_host;
-{{- range $i, $_ := .Routes}}{{if and $i $.OneUpstream}}{{break}}{{end}}
+	proxy_set_header Connection $upgrading;` + nginxForwarded + `
+{{- range $i, $_ := .Routes}}{{if and $i $.OnePool}}{{break}}{{end}}
 	upstream {{.Name}} { {{range .Backends}}server {{.}}; {{end}}keepalive {{if gt (len .Backends) 1}}2000{{else}}64{{end}}; keepalive_requests 1000000000; }
 {{- end}}
 	upstream grpc { server ` + conf.BackGRPC + `; keepalive 256; keepalive_requests 1000000000; }
@@ -171,7 +180,7 @@ var siteNginx = template.Must(template.New("nginx").Parse(`	access_log off;
 		}
 {{- end}}
 {{- range .Routes}}
-		location /{{.Name}} { proxy_pass http://{{if $.OneUpstream}}route0{{else}}{{.Name}}{{end}};{{if eq .Name "events"}} proxy_buffering off;{{end}} }
+		location /{{.Name}} { proxy_pass http://{{if $.OnePool}}route0{{else}}{{.Name}}{{end}};{{if eq .Name "events"}} proxy_buffering off;{{end}} }
 {{- end}}
 		location / {
 			root {{.Pages}}/` + siteRoot + `;
@@ -199,13 +208,16 @@ var siteHAProxy = template.Must(template.New("haproxy").Parse(`global
 	http-reuse always
 	default-server pool-purge-delay 60s
 frontend front
-	bind ` + conf.Front + ` backlog 4096{{.TLS}} alpn h2,http/1.1
-	option forwardfor
-	http-request set-header X-Real-IP %[src]
-	http-request set-header X-Forwarded-Proto https
-	http-request set-header X-Forwarded-Host %[req.hdr(host)]
-	use_backend %[path,field(2,/)]
+	bind ` + conf.Front + ` backlog 4096{{.TLS}} alpn h2,http/1.1` + haproxyForwarded + `
+{{- if .OnePool}}
 {{- range .Routes}}
+	acl routed path,field(2,/) -m str {{.Name}}
+{{- end}}
+	use_backend route0 if routed
+{{- else}}
+	use_backend %[path,field(2,/)]
+{{- end}}
+{{- range $n, $_ := .Routes}}{{if and $n $.OnePool}}{{break}}{{end}}
 backend {{.Name}}
 {{- if eq .Name "events"}}
 	option http-no-delay

@@ -37,7 +37,11 @@ func assets(path, page string, conns int, browser load.Browser) load.Options {
 }
 
 func browserMessages(conns int) load.Options {
-	o := messages("wss://"+conf.Front+"/echo", conns, 125)
+	return fromBrowsers(messages("wss://"+conf.Front+"/echo", conns, 125))
+}
+
+// fromBrowsers gives the WebSockets of a load Chrome's handshake, with cookies and an offer of compression.
+func fromBrowsers(o load.Options) load.Options {
 	o.Browser = &load.Browser{Cookies: usualCookies}
 	return o
 }
@@ -106,15 +110,22 @@ func siteSizeContests() []contest {
 		o.Mode, o.Conns, o.Touch, o.Brief = load.Idle, 3000, true, true
 		return contest{name: name, setup: freshSite, load: o, peers: defaultPeers, rounds: 1, lines: []headlineLine{{title, memory, goal{limit: limit}}}}
 	}
+	growth := func(name string, s setup, routes string, memory goal) contest {
+		return contest{name: name, pacing: oneByOne, setup: s, peers: []string{"nginx", "haproxy", fewerRoutes}, rounds: 3, lines: []headlineLine{
+			{"time to start with " + routes, startTime, goal{4, "nginx"}},
+			{"time to reload " + routes, reloadTime, goal{5.5, fewerRoutes}},
+			{"memory with " + routes, startMemory, memory}}}
+	}
+	resting := browserMessages(1)
+	resting.Mode, resting.Warmup, resting.Duration = load.Hold, 16*time.Second, 5*time.Second // kzfast first returns the memory that its start took
 	probe := browserMessages(10)
 	probe.Rate, probe.Duration = 1000, 4*time.Second // a scrape can take 1.5 s on a slow core
 	return []contest{
 		idle("browser-idle-h2", pageVisits("/app/items/*", load.Browser{Dest: "document"}), "memory per idle HTTP/2 client", 6900),
 		idle("browser-idle-ws", browserMessages(0), "memory per idle WebSocket over TLS", 3000),
-		{name: "growth", pacing: oneByOne, setup: startingSite, peers: []string{"nginx", "haproxy", fewerRoutes}, rounds: 3, lines: []headlineLine{
-			{"time to start with 5,000 routes", startTime, goal{4, "nginx"}},
-			{"time to reload 5,000 routes", reloadTime, goal{5.5, fewerRoutes}},
-			{"memory with 5,000 routes", startMemory, goal{2, "nginx"}}}},
-		{name: "scrape", rounds: 2, pacing: oneByOne, setup: scrapedSite, load: probe, lines: []headlineLine{{"longest wait of a client during a scrape with 5,000 routes", longestWait, goal{limit: 10}}}},
+		growth("growth-shared", startingOnePool, "5,000 routes on one pool", goal{1.5, "nginx"}),
+		growth("growth-separate", startingSite, "5,000 routes with a pool each", goal{}),
+		{name: "growth-idle", rounds: 2, pacing: together, setup: siteAtRest, load: resting, lines: []headlineLine{{"share of a core for 5,000 idle routes", coreShare, goal{0.25, otherCheckout}}}},
+		{name: "scrape", rounds: 2, pacing: oneByOne, setup: siteAtRest, load: probe, lines: []headlineLine{{"longest wait of a client during a scrape with 5,000 routes", longestWait, goal{limit: 10}}}},
 	}
 }

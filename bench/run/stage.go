@@ -26,6 +26,7 @@ const (
 	manyBackends // and many loops or workers; see fleet.go
 	handshakes   // nginx is one that has ML-KEM
 	broadcasting // every client gets what one of them sends
+	datagrams    // a UDP proxy too
 	cluster      // kzfast is three members
 	upgrading    // kzfast runs a copy of its binary, which is replaced
 	fresh        // not aged, because clients that reuse freed memory would seem to need none
@@ -36,15 +37,17 @@ const (
 	siteOfRoutes
 	siteOfBackends
 	grpcSite
-	signOnSite   // with forward authentication
-	scrapedSite  // with 5,000 routes
-	freshSite    // not aged, as fresh
-	startingSite // with 5,000 routes, started in each round
+	signOnSite      // with forward authentication
+	siteAtRest      // with 5,000 routes and next to no load
+	freshSite       // not aged, as fresh
+	startingSite    // with 5,000 routes, started in each round
+	startingOnePool // the same, and the routes share one pool
 )
 
 func (s setup) isAged() bool {
-	return s != fresh && s != overloaded && s != freshSite && s != startingSite
+	return s != fresh && s != overloaded && s != freshSite && !s.isStarting()
 }
+func (s setup) isStarting() bool       { return s == startingSite || s == startingOnePool }
 func (s setup) isSite() bool           { return s >= site }
 func (s setup) hasNewTLSClients() bool { return s == handshakes || s == overloaded }
 

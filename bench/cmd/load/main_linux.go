@@ -18,7 +18,7 @@ import (
 
 func main() {
 	var o load.Options
-	flag.Func("mode", "echo, idle, redirect, handshake, join, open-close, overload, broadcast, hold, stay, page, browse or events", func(s string) error { o.Mode = load.Mode(s); return nil })
+	flag.Func("mode", "echo, datagram, idle, redirect, handshake, join, open-close, overload, broadcast, hold, stay, page, browse or events", func(s string) error { o.Mode = load.Mode(s); return nil })
 	flag.StringVar(&o.URL, "url", "ws://127.0.0.1:21080/echo", "what to connect to; an address, no name")
 	flag.StringVar(&o.Doors, "doors", "", "`ADDR:PORT`, with commas: connections arrive there in turn, and the URL may have a name")
 	flag.StringVar(&o.Page, "page", "", "page: `file` with what the server must answer")

@@ -41,6 +41,7 @@ struct mode {
 /* loop.c */
 void loop_run(char *hosts, int port, const struct mode *m); /* hosts are separated by commas */
 void loop_source(const char *host, int port, long (*input)(int, uint8_t *, size_t));
+int bound(const char *host, int port, int type); /* a socket of that type */
 int listener(const char *host, int port, int flags); /* flags are those of socket(2) */
 void conn_send(int fd, const void *p, size_t n);
 void conn_finish(int fd); /* close after the queued output */
@@ -62,6 +63,7 @@ size_t upgrade(int fd, const uint8_t *p, size_t n); /* answers a request head; i
 extern const struct mode mode_echo, mode_tcpecho, mode_broadcast, mode_page;
 long broadcast_source(int fd, uint8_t *p, size_t n);
 void redirect_run(const char *host, int port, const char *location); /* needs no event loop; never returns */
+void udpecho_run(const char *host, int port); /* never returns either */
 void page_from(const char *path);
 
 #endif

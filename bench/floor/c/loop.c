@@ -204,16 +204,22 @@ void loop_source(const char *host, int port, long (*input)(int, uint8_t *, size_
 	source_input = input;
 }
 
-int listener(const char *host, int port, int flags)
+int bound(const char *host, int port, int type)
 {
 	struct sockaddr_in a = address(host, port);
 	int one = 1;
-	int lfd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC | flags, 0);
-	if (lfd < 0)
+	int fd = socket(AF_INET, type | SOCK_CLOEXEC, 0);
+	if (fd < 0)
 		die("socket");
-	setsockopt(lfd, SOL_SOCKET, SO_REUSEADDR, &one, sizeof one);
-	if (bind(lfd, (struct sockaddr *)&a, sizeof a) < 0)
+	setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &one, sizeof one);
+	if (bind(fd, (struct sockaddr *)&a, sizeof a) < 0)
 		die("bind");
+	return fd;
+}
+
+int listener(const char *host, int port, int flags)
+{
+	int lfd = bound(host, port, SOCK_STREAM | flags);
 	if (listen(lfd, 4096) < 0)
 		die("listen");
 	return lfd;
