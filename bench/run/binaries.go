@@ -3,7 +3,6 @@ package run
 import (
 	"errors"
 	"fmt"
-	"os"
 	"os/exec"
 	"path/filepath"
 )
@@ -45,21 +44,4 @@ func (b *Bench) hasBuild(server string) bool {
 		return true
 	}
 	return server == otherCheckout && b.Base != "" && b.wanted(server)
-}
-
-// copyOf is the file that a kzfast on a stage runs. Its name is that of the server, which is what profilers show.
-func (b *Bench) copyOf(e *entrant) string { return filepath.Join(b.Out, "copies", e.name) }
-
-// renewCopy writes that file anew, with suffix appended. Where a file lies in memory changes what its code costs, so
-// neither two rounds nor a server and its control share one.
-func (b *Bench) renewCopy(e *entrant, suffix string) error {
-	code, err := os.ReadFile(b.bin(e.program()))
-	if err != nil {
-		return err
-	}
-	path := b.copyOf(e)
-	if err := errors.Join(os.MkdirAll(filepath.Dir(path), 0o755), os.RemoveAll(path)); err != nil {
-		return err
-	}
-	return os.WriteFile(path, append(code, suffix...), 0o755)
 }

@@ -23,7 +23,7 @@ type clusterStorms struct {
 // clients is rounded, because the balancer does not give each member exactly a third.
 func (c clusterStorms) clients() string { return twoDigits(median(seriesOf(c.Clients).sorted())) }
 
-const localMemberConf = `<gateway-config xmlns="http://xmlns.kaazing.org/2014/09/gateway">
+const localMemberConf = `<gateway-config xmlns:kz="urn:kzfast:config:1">
   %[1]s
   <service>
     <name>balancer</name>
@@ -37,7 +37,7 @@ const localMemberConf = `<gateway-config xmlns="http://xmlns.kaazing.org/2014/09
     <balance>ws://%[2]s/echo</balance>
     <type>echo</type>
   </service>
-  <kz:gateway xmlns:kz="urn:kzfast:config:1"><kz:balance.port-mapping>allowed</kz:balance.port-mapping></kz:gateway>
+  <kz:gateway><kz:balance.port-mapping>allowed</kz:balance.port-mapping></kz:gateway>
 </gateway-config>
 `
 
@@ -61,7 +61,12 @@ func (b *Bench) clusterStorm(ctx context.Context, storms *clusterStorms) error {
 	var members []*process
 	var targets []string
 	for i, m := range conf.LocalMembers {
-		p, err := unpinned.start(ctx, fmt.Sprintf("member%d", i+1), 0, m.Echo, b.localMember(i, true), false)
+		name := fmt.Sprint("member", i+1)
+		args, err := b.fromCopy(name, b.localMember(i, true))
+		if err != nil {
+			return err
+		}
+		p, err := unpinned.start(ctx, name, 0, m.Echo, args, false)
 		if err != nil {
 			return err
 		}

@@ -31,7 +31,7 @@ func operations() []operation {
 	}
 	return []operation{
 		{"redirect", oneLoop, like("redirect", 1000), 1000, 6000}, // a storm: kzfast keeps the connections of the first 16 in each tick
-		{"handshake", oneLoop, load.Options{Mode: load.Handshake, URL: proxiedWS, Conns: 50}, 200, 1700},
+		{"handshake", oneLoop, fromBrowsers(load.Options{Mode: load.Handshake, URL: proxiedWS, Conns: 50}), 200, 1700},
 		{"open-close", oneLoop, like("open-close", 50), 200, 1700},
 		{"calm", oneLoop, calm(proxiedWS), 200, 2200},
 		{"calm-tls", oneLoop, calm(proxiedWSS), 200, 2200},

@@ -29,8 +29,11 @@ func (b *Bench) FindCurrentPeers(ctx context.Context, install bool) {
 	}
 	conda, debian := filepath.Join(b.Out, "conda"), filepath.Join(b.Out, "debian")
 	find(&b.Nginx, "nginx", filepath.Join(conda, "sbin", "nginx"), "micromamba", "create", "--yes", "--quiet", "--prefix", conda, "--channel", "conda-forge", "nginx")
-	find(&b.HAProxy, "haproxy", filepath.Join(debian, "haproxy"), "bench/peers/haproxy/fetch", debian)
+	find(&b.HAProxy, "haproxy", b.fetchedHAProxy(), "bench/peers/haproxy/fetch", debian)
 }
+
+// fetchedHAProxy is the script that starts the HAProxy of Debian unstable.
+func (b *Bench) fetchedHAProxy() string { return filepath.Join(b.Out, "debian", "haproxy") }
 
 func (b *Bench) nginxProgram() string   { return cmp.Or(b.Nginx, "nginx") }
 func (b *Bench) haproxyProgram() string { return cmp.Or(b.HAProxy, "haproxy") }

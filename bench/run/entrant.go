@@ -93,7 +93,7 @@ func (b *Bench) newEntrantAt(ctx context.Context, name string, s setup, port int
 		e.args, e.leftOut = b.nchanCommand(e)
 	case e.leftOut != "":
 	case s == cluster:
-		e.port, e.args = 0, threeMembers(kzfast(own, "", map[Role]string{PublicEcho: "public"})(b, PublicEcho))
+		e.port, e.args = 0, kzfast(own, "", map[Role]string{PublicEcho: "public"})(b, PublicEcho)
 	case e.isKzfast() && s.isSite():
 		e.args, e.leftOut = b.siteKzfast(ctx, e)
 	case e.isKzfast():
@@ -139,16 +139,15 @@ func (b *Bench) mixedKzfast(ctx context.Context, e *entrant) (args []string, rej
 		first, _, _ = strings.Cut(first, ";")                                             // a list of all options may follow
 		return nil, "`kzfast check` rejects the configuration: " + strings.ReplaceAll(first, b.Out+"/", "")
 	}
-	args = slices.Concat([]string{program, "-config", config}, defines)
-	if e.setup == withoutRing {
-		args = append([]string{"env", "KZFAST_SENDS=no-ring"}, args...)
-	}
-	return args, ""
+	return slices.Concat([]string{program, "-config", config}, defines), ""
 }
 
 // enter starts e.
 func (b *Bench) enter(ctx context.Context, e *entrant) (err error) {
 	args, front := e.args, atPort(e.port, conf.Front)
+	if e.setup == withoutRing {
+		args = append([]string{"env", "KZFAST_SENDS=no-ring"}, args...)
+	}
 	if e.setup == twoLoops {
 		args = append([]string{"env", "GOMAXPROCS=2"}, args...)
 		if b.pin {

@@ -3,6 +3,7 @@ package run
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"sync"
 	"time"
@@ -32,12 +33,18 @@ func (b *Bench) runIdle(ctx context.Context, list []contest) ([]Sample, error) {
 		if s.LeftOut != "" || ctx.Err() != nil {
 			continue
 		}
-		if err := b.enter(ctx, e); err != nil {
+		var err error
+		name := fmt.Sprint(e.name, ".", e.port)
+		if e.args, err = b.fromCopy(name, e.args); err == nil {
+			err = b.enter(ctx, e)
+		}
+		if err != nil {
 			s.Error = err.Error()
 			continue
 		}
 		o := b.contestOptions(c, e)
 		measure := func() {
+			defer b.removeCopy(name)
 			defer e.kill()
 			var err error
 			if s.Result, err = b.drive(ctx, o); err != nil {

@@ -39,11 +39,11 @@ func loadCases(files, scale int) []loadCase {
 	direct, proxied := min(files*3/4, maxIdle/scale), min(files*7/20, maxPairs/scale)
 	active := min(1000/scale, files/5) // four servers share the backend
 	joining := func(staying int) load.Options {
-		return load.Options{Mode: load.Join, Conns: min(32, staying), Extra: staying}
+		return fromBrowsers(load.Options{Mode: load.Join, Conns: min(32, staying), Extra: staying})
 	}
 	rate := func(title string) []loadLine { return []loadLine{{title, cpuTime, true}} }
 	idle := func(name string, role Role, clients int) loadCase {
-		return loadCase{name, role, load.Options{Mode: load.Idle, Conns: clients, Touch: true, Brief: true},
+		return loadCase{name, role, fromBrowsers(load.Options{Mode: load.Idle, Conns: clients, Touch: true, Brief: true}),
 			[]loadLine{{title: fmt.Sprintf("memory per %s connection, of %s", name, withCommas(clients)), cost: memory}}}
 	}
 	return []loadCase{

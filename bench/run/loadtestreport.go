@@ -37,12 +37,13 @@ func (r *loadReport) servers() []string {
 func (r *loadReport) write(w io.Writer) error {
 	fmt.Fprintln(w)
 	align(w, r.table())
-	fmt.Fprintf(w, "\nMachine: %d x %s, up to %s open files. Rounds: %d; figures are medians.\n", r.Machine.CPUs, cmp.Or(r.Machine.CPU, "CPU"), withCommas(r.files), r.rounds)
+	fmt.Fprintf(w, "\nMachine: %d x %s, %s, up to %s open files. Rounds: %d; figures are medians.\n", r.Machine.CPUs, cmp.Or(r.Machine.CPU, "CPU"), r.Machine.goRelease(), withCommas(r.files), r.rounds)
 	fmt.Fprintln(w, "Each server uses one core. The load generator can limit a rate, so the server's CPU time per operation follows it.")
 	fmt.Fprintln(w, "The servers take short turns. The control is kzfast divided by a second copy of itself: its distance from 1 is noise.")
+	fmt.Fprintln(w, "kzfast has its defaults. New and idle clients send a browser's handshake.")
 	if len(r.servers()) > 1 {
 		fmt.Fprintln(w, "A ratio is kzfast's CPU time, latency or memory divided by the peer's in the same round: below 1, kzfast is ahead. A dash: the peer has no such service.")
-		fmt.Fprintln(w, "For redirects and new clients, the peers are tuned: they defer their accepts, and nginx has multi_accept.")
+		fmt.Fprintln(w, "The peers set the same forwarding headers. For redirects and new clients, they are tuned: they defer their accepts, and nginx has multi_accept.")
 	}
 	for _, peer := range loadTestPeers {
 		if !slices.Contains(r.servers(), peer) {

@@ -77,12 +77,10 @@ func (b *Bench) loadServer(server string, c loadCase, slot int) (args []string, 
 
 // loadSide starts a server, connects its load and warms it up.
 func (b *Bench) loadSide(ctx context.Context, c loadCase, server, addr string, args []string) *side {
-	if isKzfast(server) && c.load.Mode != load.Idle {
-		e := &entrant{name: server}
-		if err := b.renewCopy(e, ""); err != nil {
-			return &side{err: err}
-		}
-		args[0] = b.copyOf(e)
+	_, port := split(addr)
+	args, err := b.fromCopy(server+"."+port, args)
+	if err != nil {
+		return &side{err: err}
 	}
 	p, err := b.start(ctx, server+"-"+string(c.role), b.ServerCPU, addr, args, false)
 	if err != nil {

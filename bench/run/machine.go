@@ -34,6 +34,9 @@ const uncommitted = ", with uncommitted changes"
 // IsClean reports whether the commit is all that was measured.
 func (m *Machine) IsClean() bool { return !strings.HasSuffix(m.Commit, uncommitted) }
 
+// goRelease names the toolchain, which is also that of a kzfast that the runner builds.
+func (m *Machine) goRelease() string { return "Go " + strings.TrimPrefix(m.Go, "go") }
+
 // Describe looks at the machine and the repository at b.Root. What cannot be
 // found out stays empty.
 func (b *Bench) Describe(ctx context.Context) Machine {

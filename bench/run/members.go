@@ -18,8 +18,13 @@ const membersWarmup = time.Second
 
 // threeMembers turns the command of one member into that of three, which are measured together: they are the
 // children of a shell.
-func threeMembers(args []string) []string {
-	return append([]string{"sh", "-c", `for member in 1 2 3; do "$0" -D member=$member "$@" & done; wait`}, args...)
+func (b *Bench) threeMembers(args []string) ([]string, error) {
+	for i := range conf.Members {
+		if err := b.renewCopy(fmt.Sprint("member", i+1), args[0], ""); err != nil {
+			return nil, err
+		}
+	}
+	return append([]string{"sh", "-c", `for member in 1 2 3; do "$0$member" -D member=$member "$@" & done; wait`, b.copyOf("member")}, args[1:]...), nil
 }
 
 // killMembers ends three members at once, as those that end in order take leave of one another for seconds. Only their

@@ -12,10 +12,15 @@ import (
 )
 
 func TestThreeMembers(t *testing.T) {
-	args := threeMembers([]string{"echo", "-config", "a file.xml"})
+	b := &Bench{Out: t.TempDir()}
+	writeScript(t, b.bin(own), `echo "${0##*/} $*"`)
+	args, err := b.threeMembers([]string{b.bin(own), "-config", "a file.xml"})
+	if err != nil {
+		t.Fatal(err)
+	}
 	out, err := exec.Command(args[0], args[1:]...).Output()
 	got := slices.Sorted(strings.Lines(string(out)))
-	want := []string{"-D member=1 -config a file.xml\n", "-D member=2 -config a file.xml\n", "-D member=3 -config a file.xml\n"}
+	want := []string{"member1 -D member=1 -config a file.xml\n", "member2 -D member=2 -config a file.xml\n", "member3 -D member=3 -config a file.xml\n"}
 	if err != nil || !slices.Equal(got, want) {
 		t.Errorf("got %q, %v; want %q", got, err, want)
 	}

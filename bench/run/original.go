@@ -62,7 +62,10 @@ func (b *Bench) serve(ctx context.Context, w Workload, s Server) (*process, erro
 		port, b.port = b.port, b.port+1
 	}
 	if s.At != "" {
-		args = threeMembers(args)
+		var err error
+		if args, err = b.threeMembers(args); err != nil {
+			return nil, err
+		}
 	}
 	p, err := b.start(ctx, s.Name+"."+w.Name, b.ServerCPU, atPort(port, conf.Front), args, w.Metric == GC)
 	if err != nil {

@@ -93,7 +93,7 @@ func TestEveryRowHasAGroup(t *testing.T) {
 }
 
 func TestBusyRowBlocksThePagesUntilMeasuredAgain(t *testing.T) {
-	r := &Report{Machine: Machine{Commit: "first"}, Samples: append(againstBoth("browser-page", 8, 0), againstBoth("browser-cookies", 5, 0.2)...)}
+	r := &Report{Machine: Machine{Commit: "first", Go: "go1.2.3"}, Samples: append(againstBoth("browser-page", 8, 0), againstBoth("browser-cookies", 5, 0.2)...)}
 	if pages, err := published(t, r); err == nil || !strings.HasSuffix(err.Error(), "ROW=browser-cookies,browser-cookies-h2load") || len(pages) > 0 {
 		t.Fatalf("got %v and %v, want a refusal that names the row", pages, err)
 	}
@@ -113,7 +113,7 @@ func TestBusyRowBlocksThePagesUntilMeasuredAgain(t *testing.T) {
 	if err != nil || strings.Contains(pages[ratiosPage], "commit second") {
 		t.Fatalf("got %v and %s", err, pages[ratiosPage])
 	}
-	wantAll(t, pages[ratiosPage], "| page over HTTP/2 | 0.80× |", "| page with 4 kB of cookies | 0.90× |", "commit first", "commit third, nginx missing, HAProxy missing: `browser-cookies`, `browser-cookies-h2load`.")
+	wantAll(t, pages[ratiosPage], "| page over HTTP/2 | 0.80× |", "| page with 4 kB of cookies | 0.90× |", "Go 1.2.3, commit first", "commit third, nginx missing, HAProxy missing: `browser-cookies`, `browser-cookies-h2load`.")
 }
 
 func TestFailedStageFailsOnlyItsRows(t *testing.T) {

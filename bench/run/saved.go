@@ -63,6 +63,6 @@ func (r *Report) provenance() string {
 }
 
 func (m *Machine) summary() string {
-	return fmt.Sprintf("%s on %d x %s, Linux %s, commit %s, nginx %s, HAProxy %s", m.When.Format("2006-01-02 15:04 MST"),
-		m.CPUs, m.CPU, m.Kernel, m.Commit, cmp.Or(m.releaseOf("nginx"), "missing"), cmp.Or(m.releaseOf("haproxy"), "missing"))
+	return fmt.Sprintf("%s on %d x %s, Linux %s, %s, commit %s, nginx %s, HAProxy %s", m.When.Format("2006-01-02 15:04 MST"),
+		m.CPUs, m.CPU, m.Kernel, m.goRelease(), m.Commit, cmp.Or(m.releaseOf("nginx"), "missing"), cmp.Or(m.releaseOf("haproxy"), "missing"))
 }

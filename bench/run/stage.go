@@ -85,8 +85,12 @@ func (b *Bench) newStage(ctx context.Context, s setup, list []contest) (*stage, 
 		return st, nil
 	}
 	for _, e := range st.entrants {
-		if i := slices.Index(e.args, b.bin(e.program())); i >= 0 && e.isKzfast() {
-			e.args[i], e.err = b.copyOf(e), b.renewCopy(e, "")
+		switch {
+		case e.leftOut != "":
+		case s == cluster:
+			e.args, e.err = b.threeMembers(e.args)
+		default:
+			e.args, e.err = b.fromCopy(e.name, e.args)
 		}
 	}
 	if s == manyBackends {

@@ -69,7 +69,7 @@ func (b *Bench) makeSecret() error {
 	return os.WriteFile(b.secretFile(), []byte(b.secret+"\n"), 0o600)
 }
 
-const gatewayConf = `<gateway-config xmlns="http://xmlns.kaazing.org/2016/06/gateway" xmlns:kz="urn:kzfast:config:1">
+const gatewayConf = `<gateway-config xmlns:kz="urn:kzfast:config:1">
   <service>
     <name>echo</name>
     <accept>%s</accept>
@@ -171,6 +171,7 @@ func chiselClient(b *Bench, at addresses, outerLog string) []string {
 type ends struct {
 	tunnel
 	at              addresses
+	outerArgs       []string
 	outside, inside *process // inside is nil for the floor
 }
 
@@ -182,12 +183,15 @@ func direct(args []string) []string {
 // connect starts the ends of tunnel i, and waits until a message comes back through them.
 func (b *Bench) connect(ctx context.Context, i int) (*ends, error) {
 	e := &ends{tunnel: tunnels[i], at: addressesOf(i)}
+	var err error
+	if e.outerArgs, err = b.fromCopy(e.logName("outer"), e.outer(b, e.at)); err != nil {
+		return nil, err
+	}
 	if err := b.startOuter(ctx, e, "outer"); err != nil {
 		return nil, err
 	}
-	var err error
 	if e.inner != nil {
-		e.inside, err = b.launch(e.logName("inner"), b.ServerCPU, direct(e.inner(b, e.at, e.outside.log)), false)
+		err = b.startInner(e)
 	}
 	if err == nil {
 		err = e.carries(ctx)
@@ -204,9 +208,17 @@ func (b *Bench) startOuter(ctx context.Context, e *ends, log string) error {
 	if e.inner == nil {
 		listens = e.at.front
 	}
-	p, err := b.start(ctx, e.logName(log), b.ServerCPU, listens, direct(e.outer(b, e.at)), false)
+	p, err := b.start(ctx, e.logName(log), b.ServerCPU, listens, direct(e.outerArgs), false)
 	if err == nil {
 		e.outside = p
+	}
+	return err
+}
+
+func (b *Bench) startInner(e *ends) error {
+	args, err := b.fromCopy(e.logName("inner"), e.inner(b, e.at, e.outside.log))
+	if err == nil {
+		e.inside, err = b.launch(e.logName("inner"), b.ServerCPU, direct(args), false)
 	}
 	return err
 }

@@ -113,7 +113,7 @@ func (r *Report) WriteTunnelsMarkdown(path string) error {
 		rounds = max(rounds, sample.Round)
 	}
 	busy, _, _ := strings.Cut(m.Busy, " ")
-	fmt.Fprintf(&s, "\nMeasured %s in %d rounds on %d x %s, Linux %s, commit %s", m.When.Format("2006-01-02 15:04 MST"), rounds, m.CPUs, m.CPU, m.Kernel, m.Commit)
+	fmt.Fprintf(&s, "\nMeasured %s in %d rounds on %d x %s, Linux %s, %s, commit %s", m.When.Format("2006-01-02 15:04 MST"), rounds, m.CPUs, m.CPU, m.Kernel, m.goRelease(), m.Commit)
 	for _, name := range tunnelPeers {
 		fmt.Fprintf(&s, ", %s %s", name, m.releaseOf(name))
 	}

@@ -16,7 +16,7 @@ const upgradeMargin = 300 * time.Millisecond
 
 // upgrade replaces the binary of e while a few of its clients talk. Every client must have an echo afterwards.
 func (b *Bench) upgrade(ctx context.Context, e *entrant, o load.Options) (*load.Result, error) {
-	if err := b.renewCopy(e, time.Now().String()); err != nil {
+	if err := b.renewCopy(e.name, b.bin(e.program()), time.Now().String()); err != nil {
 		return nil, err
 	}
 	talk, end := context.WithCancel(ctx)
@@ -28,7 +28,7 @@ func (b *Bench) upgrade(ctx context.Context, e *entrant, o load.Options) (*load.
 		upgrading.Go(func() {
 			defer end()
 			time.Sleep(upgradeMargin)
-			if failed = e.process.reload(ctx); failed == nil && !e.process.runs(b.copyOf(e)) {
+			if failed = e.process.reload(ctx); failed == nil && !e.process.runs(b.copyOf(e.name)) {
 				failed = errors.New("the gateway has reloaded, but runs the old binary")
 			}
 			time.Sleep(upgradeMargin)

@@ -39,11 +39,25 @@ type contender struct {
 	section string // of the peer's configuration, at whose start the setting goes
 }
 
+// forwardingEdits make the peers tell the backend about the client, as kzfast does by default.
+var forwardingEdits = map[proxy][]string{
+	nginx: {"location / {", `location / {
+			proxy_set_header X-Real-IP $remote_addr;
+			proxy_set_header X-Forwarded-For $remote_addr;
+			proxy_set_header X-Forwarded-Proto $scheme;
+			proxy_set_header X-Forwarded-Host $http_host;`},
+	haproxy: {"frontend front", `frontend front
+	http-request set-header X-Real-IP %[src]
+	http-request set-header X-Forwarded-For %[src]
+	http-request set-header X-Forwarded-Proto http
+	http-request set-header X-Forwarded-Host %[req.hdr(host)]`},
+}
+
 // contenders returns kzfast, the peers as installed, and the peers that limit the rate of new clients once they are tuned.
 func contenders(clients int) []*contender {
 	with := func(name string, p proxy, section, setting string) *contender {
 		backend := backendSpec{program: node, queue: nodeQueue, login: *drillLogin}
-		return &contender{load.StormProxy{Name: name, Setting: setting}, cell{proxy: p, clients: clients, backend: backend}, section}
+		return &contender{load.StormProxy{Name: name, Setting: setting}, cell{proxy: p, clients: clients, backend: backend, peerEdits: forwardingEdits[p]}, section}
 	}
 	return []*contender{
 		with("kzfast", httpProxy, "", ""),
@@ -58,7 +72,7 @@ func contenders(clients int) []*contender {
 func tune(all []*contender, rate int) {
 	for _, c := range all {
 		if c.Setting != "" {
-			c.cell.peerEdits = []string{c.section, c.section + "\n\t" + strings.ReplaceAll(c.Setting, "${RATE}", harness.Itoa(rate))}
+			c.cell.peerEdits = append([]string{c.section, c.section + "\n\t" + strings.ReplaceAll(c.Setting, "${RATE}", harness.Itoa(rate))}, forwardingEdits[c.cell.proxy]...)
 		}
 	}
 }
