@@ -113,6 +113,7 @@ func writeDraft(cmd *cobra.Command, file string, f newFlags) error {
 	if err != nil {
 		return err
 	}
+	printNotes(cmd.ErrOrStderr(), "text", plan.Warnings)
 	if full, err := filepath.Abs(file); err == nil && full == serviceFile && file != "-" {
 		file = serviceFile
 		plan.Storage = serviceStorage

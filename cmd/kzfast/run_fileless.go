@@ -52,7 +52,7 @@ func (f *filelessFlags) configure(o *conf.Options, notes io.Writer) (name string
 	if err := f.complete(p); err != nil {
 		return "", err
 	}
-	f.notes = port80Notes(p)
+	f.notes = append(port80Notes(p), p.Warnings...)
 	member, err := memberOf(p, o.Define["member"])
 	if err != nil {
 		return "", err

@@ -30,6 +30,8 @@ type Plan struct {
 	Reachable bool
 	// NoRedirect disables the redirect from port 80 to port 443.
 	NoRedirect bool
+	// Warnings are about answers that are valid, but may not mean what the user thinks.
+	Warnings []string
 
 	handover    string // handover is the value of kz:handover, or "".
 	grace       string // grace is the value of kz:client.grace, or "".

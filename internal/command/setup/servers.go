@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/kzfast/kzfast/internal/util/secrets"
 )
 
 // Behind sets the backends from the user's answer: echo, the name of a broker's protocol, or the URIs of one or more
@@ -43,15 +45,13 @@ func (p *Plan) Behind(answer string) error {
 	if paths != nil {
 		return fmt.Errorf("%s has no backend; write %[1]s=http://localhost:3000", paths[0])
 	}
-	if err := checkCatchAll(answer); err != nil {
-		return err
-	}
+	p.Warnings = catchAllWarnings(answer)
 	return p.setRoutes(routes)
 }
 
-// checkCatchAll rejects /api=A,B if B could share the path with A. It reads like two servers for /api, but B would get
+// catchAllWarnings warns of /api=A,B if B could share the path with A. It reads like two servers for /api, but B gets
 // all other paths. After a space, which also joins the values of a repeated flag, B clearly stands by itself.
-func checkCatchAll(answer string) error {
+func catchAllWarnings(answer string) (warnings []string) {
 	for word := range strings.FieldsSeq(strings.ReplaceAll(answer, ", ", ",")) {
 		list := splitServers(word)
 		for i, second := range list[1:] {
@@ -61,11 +61,12 @@ func checkCatchAll(answer string) error {
 			}
 			routes, _ := addServer(nil, path, first) // The caller has parsed it.
 			if _, err := addServer(routes, path, second); err == nil {
-				return fmt.Errorf("%s=%s,%s is ambiguous; write %[1]s=%[3]s to share %[1]s between both servers, or /=%[3]s to send all other paths there", path, first, second)
+				warnings = append(warnings, secrets.Hide(fmt.Sprintf(
+					"--behind: %s gets all other paths, not %s; write %[2]s=%[1]s to share %[2]s with %[3]s, or /=%[1]s if that is intended", second, path, first)))
 			}
 		}
 	}
-	return nil
+	return warnings
 }
 
 // addServer adds a server to the route of a path, which it creates if necessary.

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -107,8 +108,13 @@ func TestFirstExamplesOfTheGuidesSuitAnOrdinaryApp(t *testing.T) {
 
 func TestServerAfterAPathIsNotSilentlyTheCatchAll(t *testing.T) {
 	for _, behind := range []string{"/api=http://a:1,http://b:1", "/api=http://a:1, http://b:1", "/ws,/api=http://a:1,http://b:1", "http://c:1,/api=http://a:1,http://b:1"} {
-		if err := new(Plan).Behind(behind); err == nil || !strings.Contains(err.Error(), "write /api=http://b:1 to share") || !strings.Contains(err.Error(), "/=http://b:1") {
-			t.Errorf("%s: got %v, want both remedies", behind, err)
+		var p Plan
+		err := p.Behind(behind)
+		if said := strings.Join(p.Warnings, "\n"); err != nil || !strings.Contains(said, "write /api=http://b:1 to share") || !strings.Contains(said, "/=http://b:1") {
+			t.Errorf("%s: got %q, %v; want a warning with both remedies", behind, said, err)
+		}
+		if i := slices.IndexFunc(p.routes, func(r backEnd) bool { return r.Route == "" }); i < 0 || !slices.Contains(p.routes[i].Connects(), "http://b:1/") {
+			t.Errorf("%s: the second server does not get the other paths: %+v", behind, p.routes)
 		}
 	}
 	for behind, want := range map[string]string{
@@ -125,8 +131,8 @@ func TestServerAfterAPathIsNotSilentlyTheCatchAll(t *testing.T) {
 		for _, r := range p.routes {
 			fmt.Fprintf(&got, "%s %v;", r.Route, r.Connects())
 		}
-		if err != nil || got.String() != want {
-			t.Errorf("%s: got %q, %v; want %q", behind, &got, err, want)
+		if err != nil || got.String() != want || p.Warnings != nil {
+			t.Errorf("%s: got %q, %q, %v; want %q", behind, &got, p.Warnings, err, want)
 		}
 	}
 }
