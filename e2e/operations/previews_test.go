@@ -71,7 +71,7 @@ func TestDrainChecksTheReplacement(t *testing.T) {
 	for _, c := range []struct {
 		service, state string
 		unchecked      bool
-	}{{"live", "active", false}, {"dead", "down", false}, {"slow", "active", true}, {"raw", "active", true}} {
+	}{{"live", "active", false}, {"dead", "active", true}, {"slow", "active", true}, {"raw", "active", true}} {
 		if b := backend(c.service, 1); b.State != c.state || b.Unchecked != c.unchecked {
 			t.Errorf("after the check, the standby of %s is %+v, want %+v", c.service, b, c)
 		}
@@ -80,7 +80,7 @@ func TestDrainChecksTheReplacement(t *testing.T) {
 		}
 	}
 
-	wantOutput(t, m, drain+"script", 1, "use --force") // No dry run has found its standby dead.
+	wantOutput(t, m, drain+"script", 1, "use --force") // It needs no dry run before it.
 	if b := backend("script", 0); b.State != "active" {
 		t.Errorf("a refused drain has left the primary %s", b.State)
 	}

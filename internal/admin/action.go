@@ -2,7 +2,6 @@ package admin
 
 import (
 	"errors"
-	"fmt"
 	"net/http"
 	"slices"
 	"strings"
@@ -102,19 +101,5 @@ func (s *others) nameMembers(ids []string) string {
 			names[i] = m.Title()
 		}
 	}
-	return enumerate(names)
-}
-
-// maxEnumerated is how many items a sentence names.
-const maxEnumerated = 6
-
-// enumerate joins items as in "a, b and c".
-func enumerate(items []string) string {
-	if more := len(items) - maxEnumerated; more > 1 {
-		items = append(items[:maxEnumerated:maxEnumerated], fmt.Sprintf("%d more", more))
-	}
-	if len(items) < 2 {
-		return strings.Join(items, "")
-	}
-	return strings.Join(items[:len(items)-1], ", ") + " and " + items[len(items)-1]
+	return api.Enumerate(names)
 }

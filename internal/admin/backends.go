@@ -64,7 +64,7 @@ func (s steering) drainBackend(r *http.Request) (any, error) {
 		return done, nil
 	}
 	replies := s.changeIn(r, scope, req, action{name: what, preview: preview, do: func() (api.Done, error) {
-		done, objection := describe() // Its check marks a dead replacement down, so that the drain does not count on it.
+		done, objection := describe()
 		if objection != nil && !req.Force {
 			return api.Done{}, objection
 		}

@@ -99,6 +99,9 @@ func (c *drainScope) add(services []api.Service) (uris []string) {
 	return slices.Compact(uris)
 }
 
+// maxKnownBackends is how many backends the error about an unknown one lists.
+const maxKnownBackends = 20
+
 func (c *drainScope) unknownBackend() error {
 	p := &api.Problem{Status: http.StatusNotFound, Title: "no service has the backend " + c.typed, Detail: "no service has a backend"}
 	if c.service != "" {
@@ -106,7 +109,11 @@ func (c *drainScope) unknownBackend() error {
 	}
 	if len(c.known) > 0 {
 		slices.Sort(c.known)
-		p.Detail = "there are " + strings.Join(slices.Compact(c.known), ", ")
+		known := slices.Compact(c.known)
+		if more := len(known) - maxKnownBackends; more > 1 {
+			known = append(known[:maxKnownBackends], fmt.Sprintf("and %d more; see 'kzfast services --backends'", more))
+		}
+		p.Detail = "there are " + strings.Join(known, ", ")
 	}
 	return p
 }

@@ -46,7 +46,7 @@ func checkParameters(e endpoint, r *http.Request) error {
 		}
 		takes := "no query parameter"
 		if len(known) > 0 {
-			takes = "only " + enumerate(known) + " in its query"
+			takes = "only " + api.Enumerate(known) + " in its query"
 		}
 		return &api.Problem{
 			Status: http.StatusBadRequest, Title: fmt.Sprintf("unknown query parameter %.100q", name),

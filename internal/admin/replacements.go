@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net/http"
@@ -16,8 +17,8 @@ import (
 const checkDeadline = answerTime - 300*time.Millisecond
 
 // checkReplacements checks the servers that are left to the services of this member without the backend in req, and
-// adds the findings to done. It returns an objection if a service is left only with a relay that no member can provide:
-// a member goes on offering a relay to a dead server until it has tried that server.
+// adds the findings to done. It returns an objection if a service is left with no working server, or only with a relay
+// that no member can provide: a member goes on offering a relay to a dead server until it has tried that server.
 func (s steering) checkReplacements(ctx context.Context, req backendChange, done *api.Done) (objection error) {
 	askPeers := sync.OnceValue(func() []reply[api.Done] {
 		peers := slices.DeleteFunc(s.o.Members.Others(), func(m api.Member) bool { return !m.Alive() })
@@ -25,7 +26,9 @@ func (s steering) checkReplacements(ctx context.Context, req backendChange, done
 		return ask[api.Done](ctx, s.others, peers, question{method: http.MethodPost, path: previewPath + "backends/drain", body: survey})
 	})
 	for _, f := range s.fallbacks(ctx, req) {
-		done.NeedsForce = done.NeedsForce || f.NeedsForce
+		if f.NeedsForce {
+			objection = cmp.Or(objection, api.NoOtherBackend(f.Service))
+		}
 		if text, isSafe := describeFallback(f); isSafe {
 			done.Details = append(done.Details, text)
 		} else {
@@ -37,9 +40,10 @@ func (s steering) checkReplacements(ctx context.Context, req backendChange, done
 		if text := s.describeRelay(f.Service, askPeers()); text != "" {
 			done.Details = append(done.Details, text)
 		} else {
-			done.NeedsForce, objection = true, api.NoOtherBackend(f.Service)
+			objection = cmp.Or(objection, api.NoOtherBackend(f.Service))
 		}
 	}
+	done.NeedsForce = objection != nil
 	done.Details, done.Warnings = firstSentences(done.Details), firstSentences(done.Warnings)
 	return objection
 }
@@ -106,11 +110,11 @@ func describeFallback(f api.Fallback) (text string, isSafe bool) {
 	service := api.NameService(f.Service)
 	switch {
 	case has(api.Fit):
-		return service + " still has " + enumerate(servers), true
+		return service + " still has " + api.Enumerate(servers), true
 	case has(api.Unproven):
-		return service + " has no other backend that is known to work: " + enumerate(servers), false
+		return service + " has no other backend that is known to work: " + api.Enumerate(servers), false
 	case len(servers) > 0:
-		return service + " has no other working backend for new clients: " + enumerate(servers), false
+		return service + " has no other working backend for new clients: " + api.Enumerate(servers), false
 	}
 	return service + " has no other backend for new clients", false
 }

@@ -167,9 +167,9 @@ func (s steering) describeDisabling(balancer, target string) (done api.Done, err
 	done.Details = []string{"open sessions are not affected"}
 	switch {
 	case len(active) > 0:
-		done.Details = append(done.Details, "new clients go to "+enumerate(active))
+		done.Details = append(done.Details, "new clients go to "+api.Enumerate(active))
 	case len(others) > 0:
-		done.Warnings = []string{"the balancer has no other active target, only " + enumerate(others)}
+		done.Warnings = []string{"the balancer has no other active target, only " + api.Enumerate(others)}
 	default:
 		done.Warnings = []string{"the balancer has no other target, so its new clients are refused"}
 	}

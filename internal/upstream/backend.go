@@ -130,11 +130,11 @@ type verificationKey struct{}
 func IsVerification(ctx context.Context) bool { return ctx.Value(verificationKey{}) != nil }
 
 // Verify probes endpoints of the backend in parallel, and returns the results. A probe that has not ended when ctx is
-// done fails with [ErrNoResponse]. Successes are recorded. markDown records the errors for which [IsAbsent] is true, and
-// no others, so a slow server stays in rotation.
-func (b *Backend) Verify(ctx context.Context, endpoints []*Endpoint) (results map[*Endpoint]error, markDown func()) {
+// done fails with [ErrNoResponse]. Only successes are recorded, so a standby that is stopped on purpose raises no
+// alarm.
+func (b *Backend) Verify(ctx context.Context, endpoints []*Endpoint) (results map[*Endpoint]error) {
 	if !b.canVerify() {
-		return nil, func() {}
+		return nil
 	}
 	ctx = context.WithValue(ctx, verificationKey{}, true)
 	endpoints = endpoints[:min(len(endpoints), maxVerified)]
@@ -157,13 +157,7 @@ func (b *Backend) Verify(ctx context.Context, endpoints []*Endpoint) (results ma
 			_ = h.record(e, probed[i])
 		}
 	}
-	return results, func() {
-		for i, e := range endpoints {
-			if IsAbsent(probed[i].err) {
-				_ = h.record(e, probed[i])
-			}
-		}
-	}
+	return results
 }
 
 // IsAbsent reports whether the error of a probe proves that no server can be reached at its address.

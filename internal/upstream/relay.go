@@ -88,16 +88,16 @@ func (e *Endpoint) isUnreachable() bool {
 
 // isCutOff reports whether this gateway can reach none of the pool's endpoints directly, ignoring drained ones. It is
 // also true if the backends have no addresses.
-func (p *Pool) isCutOff() bool { return p.isCutOffWithout((*Endpoint).Drained) }
+func (p *Pool) isCutOff() bool { return p.isCutOffWithout((*Endpoint).Drained, nil) }
 
 // isCutOffWithout reports whether this gateway can reach no endpoint directly, ignoring the drained ones that isDrained
 // selects. If all are drained, it reports whether all are unreachable, since another cluster member may then know
 // further addresses.
-func (p *Pool) isCutOffWithout(isDrained func(*Endpoint) bool) bool {
+func (p *Pool) isCutOffWithout(isDrained func(*Endpoint) bool, absent []*Endpoint) bool {
 	lacksPath, reachesDrained := false, false
 	for _, e := range p.Endpoints() {
 		switch drained := isDrained(e); {
-		case e.isUnreachable():
+		case e.isUnreachable() || e.isIn(absent):
 			lacksPath = lacksPath || !drained
 		case drained:
 			reachesDrained = true
@@ -118,10 +118,10 @@ func (p *Pool) NeedsRelay() bool {
 }
 
 // CanRelayWithout reports whether clients would be relayed to b through other members, supposing that the endpoints
-// selected by isDrained were drained.
-func (b *Backend) CanRelayWithout(isDrained func(*Endpoint) bool) bool {
+// selected by isDrained were drained, and those in absent were known to be unreachable.
+func (b *Backend) CanRelayWithout(isDrained func(*Endpoint) bool, absent ...*Endpoint) bool {
 	p := b.pool
-	return p != nil && p.peers != nil && p.isCutOffWithout(isDrained) &&
+	return p != nil && p.peers != nil && p.isCutOffWithout(isDrained, absent) &&
 		slices.ContainsFunc(p.peers.Routes(b), func(r Route) bool { return !isDrained(newRelayedEndpoint(b, r)) })
 }
 

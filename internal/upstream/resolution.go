@@ -206,14 +206,15 @@ func (p *Pool) lookUpAgain(e *Endpoint) {
 // Discover repeats the backend's DNS lookup immediately, and probes its new addresses. It waits for both until ctx is
 // done.
 func (b *Backend) Discover(ctx context.Context) {
-	p := b.pool
+	p, known := b.pool, SetOf(b.endpoints())
 	if p.o.Resolver != nil && b.Index < len(p.o.Hosts) {
 		p.o.Resolver.Renew(ctx, p.o.Hosts[b.Index])
 	}
 	p.refresh()
 	var probes sync.WaitGroup
 	for _, e := range b.endpoints() {
-		if e.Untested() || !e.hasWorked() {
+		isIdleStandby := known.Has(e) && e.Up() // It may be stopped on purpose, and a probe would raise its alarm.
+		if e.Untested() || !e.hasWorked() && !isIdleStandby {
 			probes.Go(func() { _ = e.Recheck(ctx) }) // ignore the error: Recheck stores the result in the endpoint
 		}
 	}

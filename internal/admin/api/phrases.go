@@ -2,6 +2,7 @@ package api
 
 import (
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 )
@@ -37,4 +38,18 @@ func NameService(name string) string {
 // NoOtherBackend returns the error for a drain that would leave a service or pool without a backend.
 func NoOtherBackend(service string) error {
 	return errors.New(NameService(service) + " has no other working backend, so its clients would be rejected; use --force to drain anyway")
+}
+
+// maxEnumerated is how many items a sentence names.
+const maxEnumerated = 6
+
+// Enumerate joins items for a sentence, as in "a, b and c". It only counts the rest of a long list.
+func Enumerate(items []string) string {
+	if more := len(items) - maxEnumerated; more > 1 {
+		items = append(items[:maxEnumerated:maxEnumerated], fmt.Sprintf("%d more", more))
+	}
+	if len(items) < 2 {
+		return strings.Join(items, "")
+	}
+	return strings.Join(items[:len(items)-1], ", ") + " and " + items[len(items)-1]
 }

@@ -206,11 +206,12 @@ func ServiceNames(uses []Use) (names []string) {
 	return slices.Compact(names)
 }
 
-// NameServices returns the [ServiceNames] of the uses for a sentence, as in "services api, chat and page".
+// NameServices returns the [ServiceNames] of the uses for a sentence, as in "services api, chat and page". It
+// only counts the rest of a long list.
 func NameServices(uses []Use) string {
 	names := ServiceNames(uses)
 	if len(names) < 2 {
 		return "service " + strings.Join(names, "")
 	}
-	return "services " + strings.Join(names[:len(names)-1], ", ") + " and " + names[len(names)-1]
+	return "services " + Enumerate(names)
 }

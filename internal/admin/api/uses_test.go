@@ -76,3 +76,19 @@ func TestFindUsesInAPool(t *testing.T) {
 		}
 	}
 }
+
+func TestNameServicesCountsTheRestOfALongList(t *testing.T) {
+	uses := make([]Use, 5000)
+	for i := range uses {
+		uses[i].Service = &Service{Name: fmt.Sprintf("s%04d", i)}
+	}
+	for n, want := range map[int]string{
+		1:    "service s0000",
+		3:    "services s0000, s0001 and s0002",
+		5000: "services s0000, s0001, s0002, s0003, s0004, s0005 and 4994 more",
+	} {
+		if got := NameServices(uses[:n]); got != want {
+			t.Errorf("%d services: got %.200q, want %q", n, got, want)
+		}
+	}
+}

@@ -15,29 +15,33 @@ import (
 func (b *BackEnd) isSafeToProbe() bool { return !b.uri.Raw() && b.isDirect() }
 
 // Replacements returns the servers of b that stay in rotation if the addresses for which isOut is true are drained. If
-// mayProbe is set, it first probes them until ctx is done, unless they have an active health check. markDown records
-// the probes that have found no server.
-func (b *BackEnd) Replacements(ctx context.Context, isOut func(*upstream.Endpoint) bool, mayProbe bool) (list []api.Replacement, markDown func()) {
-	markDown = func() {}
+// mayProbe is set, it first probes them until ctx is done, unless they have an active health check. absent lists
+// the addresses at which a probe has found no server.
+func (b *BackEnd) Replacements(ctx context.Context, isOut func(*upstream.Endpoint) bool, mayProbe bool) (list []api.Replacement, absent []*upstream.Endpoint) {
 	current, _ := b.Addresses()
 	left := slices.DeleteFunc(slices.Clone(current), isOut)
 	if b.Drained() || len(left) == 0 && len(current) > 0 {
-		return nil, markDown
+		return nil, nil
 	}
 	var results map[*upstream.Endpoint]error
 	if mayProbe && b.isSafeToProbe() && !b.service.Config.Upstream().HasActiveCheck() {
-		results, markDown = b.Verify(ctx, left)
+		results = b.Verify(ctx, left)
+	}
+	for e, err := range results {
+		if upstream.IsAbsent(err) {
+			absent = append(absent, e)
+		}
 	}
 	replicas := b.Replicas()
 	if replicas == nil {
-		return []api.Replacement{b.whole().asReplacement(b.ListedAs(), left, results)}, markDown
+		return []api.Replacement{b.whole().asReplacement(b.ListedAs(), left, results)}, absent
 	}
 	for _, e := range replicas {
 		if slices.Contains(left, e) {
 			list = append(list, b.replica(e).asReplacement(b.AddressURI(e.Addr), []*upstream.Endpoint{e}, results))
 		}
 	}
-	return list, markDown
+	return list, absent
 }
 
 // asReplacement combines the state of v with the results of any probes of its endpoints.

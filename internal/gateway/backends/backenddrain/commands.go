@@ -46,16 +46,6 @@ func (d *Drains) existing(s subject) ([]match, error) {
 	return list, nil
 }
 
-// DrainBackEnd drains a backend or an address on this member, for one service or, without a name, for all.
-func (d *Drains) DrainBackEnd(uri, service string, deadline time.Duration, force bool) error {
-	s := subject{uri, service}
-	if d.drain(s, deadline, force) == nil {
-		return nil
-	}
-	d.Discover(uri, service) // Resolve again, because a replica that has just started is not in the DNS cache.
-	return d.drain(s, deadline, force)
-}
-
 // discoverTime is the timeout of Discover. One admin command may call Discover twice, and both calls must fit into the
 // 2 s for which a cluster member waits for another's response.
 const discoverTime = 800 * time.Millisecond
@@ -67,19 +57,25 @@ func (d *Drains) Discover(uri, service string) {
 	d.mu.Unlock()
 	ctx, cancel := context.WithTimeout(context.Background(), discoverTime)
 	defer cancel()
+	services, isDone := make(map[string]bool), make(map[*upstream.Backend]bool)
+	for _, m := range list {
+		services[m.Service] = true
+	}
 	var lookups sync.WaitGroup
 	for _, b := range backends {
-		if slices.ContainsFunc(list, func(m match) bool { return m.Service == b.Service }) {
+		if services[b.Service] && !isDone[b.Backend] { // The services of a pool share its backends.
+			isDone[b.Backend] = true
 			lookups.Go(func() { b.Discover(ctx) })
 		}
 	}
 	lookups.Wait()
 }
 
-func (d *Drains) drain(s subject, deadline time.Duration, force bool) error {
+// DrainBackEnd drains a backend or an address on this member, for one service or, without a name, for all.
+func (d *Drains) DrainBackEnd(uri, service string, deadline time.Duration, force bool) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	o := d.newOrder(s, deadline)
+	o := d.newOrder(subject{uri, service}, deadline)
 	list, err := d.existing(o.subject)
 	if err != nil {
 		return err

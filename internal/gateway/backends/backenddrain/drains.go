@@ -42,8 +42,8 @@ type Backend struct {
 	CloseIdle  func()                      // CloseIdle closes the service's idle connections to drained endpoints.
 
 	// Replacements returns the backend's servers other than those that are out, after a probe if that is allowed.
-	// markDown records the probes that have found no server.
-	Replacements func(ctx context.Context, isOut func(*upstream.Endpoint) bool, mayProbe bool) (list []api.Replacement, markDown func())
+	// absent lists the addresses at which a probe has found no server.
+	Replacements func(ctx context.Context, isOut func(*upstream.Endpoint) bool, mayProbe bool) (list []api.Replacement, absent []*upstream.Endpoint)
 }
 
 // Options holds the dependencies of [Drains].

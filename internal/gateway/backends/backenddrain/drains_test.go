@@ -13,6 +13,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/kzfast/kzfast/internal/admin/api"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/upstream"
 	"github.com/kzfast/kzfast/internal/util/panics"
@@ -247,10 +248,27 @@ func TestOrdersAreBounded(t *testing.T) {
 
 func TestDrainLooksForASuccessorBeforeItRefuses(t *testing.T) {
 	standalone(t, func(r *rig) {
+		for i := range r.services {
+			b := &r.services[i]
+			b.Replacements = func(_ context.Context, isOut func(*upstream.Endpoint) bool, _ bool) (list []api.Replacement, _ []*upstream.Endpoint) {
+				if current, _ := b.Addresses(); slices.ContainsFunc(current, func(e *upstream.Endpoint) bool { return !isOut(e) }) {
+					list = append(list, api.Replacement{Fitness: api.Fit})
+				}
+				return list, nil
+			}
+		}
+		r.Configure(r.services, sameName)
+		needsForce := func() bool { return r.CheckFallbacks(r.t.Context(), replica(1), "")[0].NeedsForce }
 		r.resolveTo(1)
 		pass(time.Second)
+		if !needsForce() {
+			r.t.Error("the drain of the only replica needs no force")
+		}
 		r.wantError(r.DrainBackEnd(replica(1), "", 0, false), "no other working backend")
 		r.resolveTo(1, 2)
+		if needsForce() {
+			r.t.Error("the check has not found the new replica")
+		}
 		if err := r.DrainBackEnd(replica(1), "", 0, false); err != nil {
 			r.t.Error(err)
 		}

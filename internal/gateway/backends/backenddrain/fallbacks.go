@@ -17,56 +17,59 @@ const (
 )
 
 // CheckFallbacks returns what is left to each service or pool on this member without the backend uri, which may be
-// drained already. It probes the other backends where that is safe, and changes no drain.
+// drained already. It probes the other backends where that is safe, changes no drain, and marks none of them down.
+// Before it finds that a drain needs force it refreshes DNS, once, since a replica that has just started is not cached.
 func (d *Drains) CheckFallbacks(ctx context.Context, uri, service string) []api.Fallback {
 	d.mu.Lock()
-	backends := d.backends
 	leaving, _ := d.existing(subject{uri, service}) // An unknown backend leaves no service.
-	owners, isOut := oneForEachPool(leaving), drainedOrIn(leaving)
 	isLast := len(d.strandedBy(leaving)) > 0
 	d.mu.Unlock()
-	if isLast {
-		d.Discover(uri, service) // A replica that has just started is not in the DNS cache.
+	if !isLast {
+		if list := d.fallbacks(ctx, leaving); !slices.ContainsFunc(list, func(f api.Fallback) bool { return f.NeedsForce }) {
+			return list
+		}
 	}
+	d.Discover(uri, service)
+	return d.fallbacks(ctx, leaving)
+}
 
+// fallbacks checks the servers that the services in leaving have besides those.
+func (d *Drains) fallbacks(ctx context.Context, leaving []match) []api.Fallback {
+	d.mu.Lock()
+	backends := d.backends
+	d.mu.Unlock()
+	owners, isOut := oneForEachPool(leaving), drainedOrIn(leaving)
 	indexes := make(map[string][]int) // the positions of each service's backends
 	for i, b := range backends {
 		indexes[b.Service] = append(indexes[b.Service], i)
 	}
 	ctx, cancel := context.WithTimeout(ctx, checkTime)
 	defer cancel()
-	found, markDown := make([][]api.Replacement, len(backends)), make([]func(), len(backends))
+	found, absent := make([][]api.Replacement, len(backends)), make([][]*upstream.Endpoint, len(backends))
 	var checks sync.WaitGroup
 	started := 0
 	for _, m := range owners {
 		for _, i := range indexes[m.Service] {
 			started++
 			mayProbe := started <= maxProbed
-			checks.Go(func() { found[i], markDown[i] = backends[i].Replacements(ctx, isOut, mayProbe) })
+			checks.Go(func() { found[i], absent[i] = backends[i].Replacements(ctx, isOut, mayProbe) })
 		}
 	}
 	checks.Wait()
 
-	list := make([]api.Fallback, len(owners))
-	for i, m := range owners {
-		list[i].Service = cmp.Or(m.Pool, m.Service)
-		for _, j := range indexes[m.Service] {
-			list[i].Servers = append(list[i].Servers, found[j]...)
-		}
-		// A standby may be stopped on purpose. It is marked down, and raises an alarm, only if the service would need it.
-		if !slices.ContainsFunc(list[i].Servers, func(r api.Replacement) bool { return r.Fitness != api.Unfit }) {
-			for _, j := range indexes[m.Service] {
-				markDown[j]()
-			}
-		}
-	}
-
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	stranded := d.strandedBy(leaving)
+	list, stranded := make([]api.Fallback, len(owners)), d.strandedBy(leaving)
 	for i, m := range owners {
-		list[i].NeedsForce = stranded[m.Service]
-		list[i].CanRelay = slices.ContainsFunc(indexes[m.Service], func(j int) bool { return backends[j].CanRelayWithout(isOut) })
+		f := api.Fallback{Service: cmp.Or(m.Pool, m.Service)}
+		var gone []*upstream.Endpoint
+		for _, j := range indexes[m.Service] {
+			f.Servers, gone = append(f.Servers, found[j]...), append(gone, absent[j]...)
+		}
+		f.CanRelay = slices.ContainsFunc(indexes[m.Service], func(j int) bool { return backends[j].CanRelayWithout(isOut, gone...) })
+		mayWork := slices.ContainsFunc(f.Servers, func(r api.Replacement) bool { return r.Fitness != api.Unfit })
+		f.NeedsForce = !f.CanRelay && (stranded[m.Service] || !mayWork)
+		list[i] = f
 	}
 	return list
 }
