@@ -15,12 +15,22 @@ import (
 //
 //	source ──splice──▶ pipe ──splice──▶ destination
 //	                     └──read──▶ send queue, if the kernel takes less after all
+//
+// Larger pieces save wake-ups, but a reader that stalls leaves its last piece in the kernel. So a piece exceeds the usual
+// size only by what the reader's receive window has room for. The reader's host takes those bytes even if its program
+// never reads again.
 
 const (
 	// minSplice is the size in bytes from which the six system calls of a splice cost less than two copies.
 	minSplice = 32 << 10
-	// maxSplice is the capacity of the pipe. Half of it costs a tenth more CPU time, and twice as much saves nothing.
-	maxSplice = 512 << 10
+	// usualSplice is the largest piece for a reader whose receive window is closed, and the least capacity of a pipe. Half
+	// of it costs a tenth more CPU time.
+	usualSplice = 512 << 10
+	// largePipe is the capacity of a pipe where the kernel grants it. It is the default of fs.pipe-max-size.
+	largePipe = 1 << 20
+	// maxLargePipes is the most loops that an engine with large pipes may have. They take half of the default of
+	// fs.pipe-user-pages-soft, which all processes of a user share.
+	maxLargePipes = 32
 	// splicePipeLife is how long a loop keeps its pipe, or does without one that it could not get.
 	splicePipeLife = time.Second
 )
@@ -51,7 +61,8 @@ func (l *Loop) offerSplice(c *Conn, isFirstRead bool) bool {
 // full. In the last case Congested reports true, and Drained follows.
 func (c *Conn) SpliceFrom(fd, n int) (moved int) {
 	l := c.loop.Load()
-	n = min(n, c.spliceLimit(l))
+	usual := c.spliceLimit(l)
+	n = min(n, usual+usual*3/4, c.queueLimit(l)) // with an eighth that is still unsent, 7/4 of a half fills Options.KernelBuffer
 	if !hasZeroCopy || c.fd < 0 || n < minSplice || l.room(c, n, n) != nil || !l.splicePipe.open(l) {
 		return 0
 	}
@@ -69,7 +80,10 @@ func (c *Conn) SpliceFrom(fd, n int) (moved int) {
 		c.awaitRoom(l)
 		return 0
 	}
-	moved = l.splicePipe.fill(l, l.engine.table.get(fd), min(n, max(room.bytes, minSplice)))
+	if n = min(n, max(room.bytes, minSplice)); n > usual {
+		n = min(n, usual+max(sysPeerWindow(int(c.fd))-room.queued, 0))
+	}
+	moved = l.splicePipe.fill(l, l.engine.table.get(fd), n)
 	if moved > 0 {
 		l.splicePipe.empty(l, c, moved, room)
 		l.parking.noteSplice()
@@ -80,10 +94,10 @@ func (c *Conn) SpliceFrom(fd, n int) (moved int) {
 // SpliceFrom moves nothing: the bytes have to be encrypted.
 func (t *TLS) SpliceFrom(int, int) int { return 0 }
 
-// spliceLimit is the size of the largest piece. It has to fit into the kernel's buffer beside what is unsent there, and
-// at worst into the send queue.
+// spliceLimit is the size of the largest piece that any reader may get. It has to fit into the kernel's buffer beside what
+// is unsent there, and at worst into the send queue.
 func (c *Conn) spliceLimit(l *Loop) int {
-	n := min(maxSplice, c.queueLimit(l))
+	n := min(usualSplice, c.queueLimit(l))
 	if bound := l.engine.opts.KernelBuffer; bound > 0 {
 		return min(n, bound/2)
 	}
@@ -94,6 +108,7 @@ func (c *Conn) spliceLimit(l *Loop) int {
 type sendRoom struct {
 	writable bool // the poller would say so
 	bytes    int  // free in the send buffer
+	queued   int  // in use there: bytes that are unsent or unacknowledged, and the kernel's overhead
 	sawFIN   bool // the peer has ended its direction
 }
 
@@ -115,8 +130,11 @@ const (
 func (p *splicePipe) open(l *Loop) bool {
 	if p.state == splicePipeClosed {
 		p.state = splicePipeUnavailable
-		if r, w, ok := sysSplicePipe(maxSplice); ok {
+		if r, w, ok := sysSplicePipe(usualSplice); ok {
 			*p = splicePipe{r, w, splicePipeOpen}
+			if len(l.engine.loop) <= maxLargePipes {
+				_ = sysResizePipe(r, largePipe) // if the kernel refuses, pieces end where the pipe is full
+			}
 		}
 		l.After(splicePipeLife, p.close)
 	}

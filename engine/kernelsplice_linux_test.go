@@ -33,12 +33,15 @@ type relayEnd struct {
 	peer   *net.TCPConn
 	closed chan error
 	offers int // calls of Splice
+	piece  int // the most bytes that one of them has moved
 }
 
 func (e *relayEnd) Splice(fd int) int {
 	e.offers++
 	defer e.pauseIfOver()
-	return e.other.c.SpliceFrom(fd, math.MaxInt)
+	moved := e.other.c.SpliceFrom(fd, math.MaxInt)
+	e.piece = max(e.piece, moved)
+	return moved
 }
 
 func (e *relayEnd) Data(p []byte) {
@@ -171,6 +174,73 @@ func TestSpliceToASlowReaderLeavesNothingInThePipe(t *testing.T) {
 				})
 			}
 			b.wantAll(t, nil)
+		})
+	}
+}
+
+// setBuffer sets a buffer of a socket, and skips the test if the kernel grants less.
+func setBuffer(t *testing.T, fd, option, bytes int) {
+	t.Helper()
+	_ = unix.SetsockoptInt(fd, unix.SOL_SOCKET, option, bytes)
+	if granted, _ := unix.GetsockoptInt(fd, unix.SOL_SOCKET, option); granted < bytes {
+		t.Skipf("the kernel grants a socket buffer of %d bytes only; raise net.core.rmem_max and wmem_max to %d", granted, bytes)
+	}
+}
+
+// The reader never reads.
+func TestOnlyAnOpenWindowEnlargesAPiece(t *testing.T) {
+	const bound = 1 << 20
+	for name, tt := range map[string]struct{ readBuffer, leastPiece, mostPiece int }{
+		"small window": {64 << 10, 0, bound/2 + 128<<10}, // the kernel doubles a buffer
+		"large window": {2 << 20, bound/2 + 1, bound * 7 / 8},
+	} {
+		t.Run(name, func(t *testing.T) {
+			e, content := start(t, Options{Loops: 1, KernelBuffer: bound}), noise(bulkBytes)
+			a, b := newRelay(t, e)
+			_ = b.peer.SetReadBuffer(tt.readBuffer)
+			setBuffer(t, int(b.c.fd), unix.SO_SNDBUF, 2*bound)
+			setBuffer(t, int(a.c.fd), unix.SO_RCVBUF, 2*bound)
+			onLoop(t, e.Loop(0), a.c.Pause)
+			a.sendAll(content)
+			testkit.Eventually(t, "input for several pieces", func() bool {
+				n, _ := unix.IoctlGetInt(int(a.c.fd), unix.TIOCINQ)
+				return n >= 2*bound
+			})
+			onLoop(t, e.Loop(0), a.c.Resume)
+			var info unix.TCPInfo
+			var piece, queued int
+			testkit.Eventually(t, "a closed window", func() (isStalled bool) {
+				onLoop(t, e.Loop(0), func() {
+					sysTCPInfo(int(b.c.fd), &info)
+					piece, queued = a.piece, b.c.Pending()
+					isStalled = a.c.flags&flagPaused != 0 && ackStateOf(&info).zeroWindow
+				})
+				return isStalled
+			})
+			if piece > tt.mostPiece || piece < tt.leastPiece {
+				t.Errorf("the largest piece has %d bytes, want %d to %d", piece, tt.leastPiece, tt.mostPiece)
+			}
+			if held, most := int(info.Notsent_bytes)+queued, bound/2+bound/unsentPart+defaultReadBuffer; held > most {
+				t.Errorf("%d bytes wait for the stalled reader, want at most %d", held, most)
+			}
+		})
+	}
+}
+
+func TestManyLoopsLeaveThePipeQuotaToOthers(t *testing.T) {
+	r, w, ok := sysSplicePipe(largePipe)
+	if !ok {
+		t.Skip("the kernel grants no large pipe")
+	}
+	sysClose(r)
+	sysClose(w)
+	for loops, want := range map[int]int{maxLargePipes: largePipe, maxLargePipes + 1: usualSplice} {
+		l := start(t, Options{Loops: loops}).Loop(0)
+		onLoop(t, l, func() {
+			l.splicePipe.open(l)
+			if got, err := unix.FcntlInt(uintptr(l.splicePipe.r), unix.F_GETPIPE_SZ, 0); got != want {
+				t.Errorf("with %d loops, a pipe holds %d bytes (%v), want %d", loops, got, err, want)
+			}
 		})
 	}
 }

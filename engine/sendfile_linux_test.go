@@ -52,7 +52,7 @@ func TestSendFileFromMemory(t *testing.T) {
 		"the socket has room":            {100_001, 200_000, 1 << 20},
 		"the socket has too little room": {300_001, 64 << 10, 1 << 20},
 		"the socket takes only a part":   {390_001, 200_000, 1000},
-		"the file exceeds the pipe":      {2*maxSplice + 1, 200_000, 1 << 20},
+		"the file exceeds the pipe":      {largePipe + 1, 200_000, 1 << 20},
 	} {
 		t.Run(name, func(t *testing.T) {
 			content := noise(tt.size)

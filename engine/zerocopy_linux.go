@@ -66,13 +66,27 @@ func sysSplicePipe(capacity int) (r, w int, ok bool) {
 		return 0, 0, false
 	}
 	r, w = ends[0], ends[1]
-	_, err := unix.FcntlInt(uintptr(r), unix.F_SETPIPE_SZ, capacity)
+	err := sysResizePipe(r, capacity)
 	if _, errno := sysSplice(r, w, 0); err != nil || errno != 0 {
 		sysClose(r)
 		sysClose(w)
 		return 0, 0, false
 	}
 	return r, w, true
+}
+
+// sysResizePipe sets the capacity of a pipe in bytes.
+func sysResizePipe(fd, capacity int) error {
+	_, err := unix.FcntlInt(uintptr(fd), unix.F_SETPIPE_SZ, capacity)
+	return err
+}
+
+// sysPeerWindow returns the receive window that the peer of a socket has announced, in bytes. It is 0 for a Unix socket,
+// and before Linux 5.4.
+func sysPeerWindow(fd int) int {
+	var info unix.TCPInfo
+	sysTCPInfo(fd, &info)
+	return int(info.Snd_wnd)
 }
 
 // sysSendRoom asks a socket how much it would take now.
@@ -84,7 +98,7 @@ func sysSendRoom(fd int) (sendRoom, syscall.Errno) {
 		return sendRoom{}, errno
 	}
 	size, used, errno := sysSendBuffer(fd)
-	return sendRoom{writable: true, bytes: size - used, sawFIN: poll.Revents&unix.POLLRDHUP != 0}, errno
+	return sendRoom{writable: true, bytes: size - used, queued: used, sawFIN: poll.Revents&unix.POLLRDHUP != 0}, errno
 }
 
 // sysHasSendRoom reports whether a socket would take n bytes now. One that holds no more than the head of a response is
