@@ -57,6 +57,7 @@ type contents struct {
 	intermediates []*x509.Certificate // intermediates from the keys' chains, which are not trusted
 	unused        []*partError        // the parts that were skipped
 	locked        bool                // the file has keys, but no password was given for them
+	shared        *contents           // keeps the entry of [readShared] alive while any copy is in use
 }
 
 // read parses a store of any format. keys, if not nil, holds the private keys for its certificates.

@@ -233,7 +233,7 @@ func (x *file) read(seen hash.Hash, readFile reader) (contents, error) {
 			return fail(o.PasswordFile, err)
 		}
 	}
-	c, err := read(data[0], data[1], password)
+	c, err := readShared(data[0], data[1], password)
 	switch {
 	case errors.Is(err, ErrFormat) && o.Type != "":
 		err = fmt.Errorf("it is not %s: %w", o.Type, err)

@@ -97,6 +97,10 @@ func checkStores(cfg *conf.Config) (found conf.Diagnostics) {
 	}
 	accepts := TLSAccepts(cfg)
 	if st := cfg.KeyStore; st != nil && (len(accepts) > 0 || cfg.Gateway.Operators.TLS) {
+		keys, err := certs.Open(Joined(StoreFiles(st, true)))
+		if err == nil {
+			defer keys.Close() // while it is open, its files are not decrypted again
+		}
 		for _, p := range st.Pairs {
 			try(conf.Store{Pairs: []conf.Pair{p}, Pos: p.Pos}, true)
 		}
@@ -105,12 +109,11 @@ func checkStores(cfg *conf.Config) (found conf.Diagnostics) {
 			alone.Pairs = nil
 			try(alone, true)
 		}
-		if keys, err := certs.Open(Joined(StoreFiles(st, true))); err == nil {
+		if err == nil {
 			if cfg.ACME == nil { // else see obtaining
 				found = append(found, Uncovered(accepts, keys)...)
 			}
 			found = append(found, invalid(accepts, keys)...)
-			keys.Close()
 		}
 	}
 	if st := cfg.KeyStore; st != nil && len(accepts) == 0 && !cfg.Gateway.Operators.TLS && cfg.ConnectsByTLS() {
