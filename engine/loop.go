@@ -58,8 +58,8 @@ type Loop struct {
 	splicePipe splicePipe
 	own        fdSet // the descriptors of its conns
 	acceptors  map[int]*acceptor
-	staggered  uint32         // tick of the last staggerProbes
-	watched    map[int]func() // see Watch
+	staggered  uint32 // tick of the last staggerProbes
+	watched    map[int]*Watch
 	wheel      wheel[Conn, *Conn]
 	timers     wheel[Timer, *Timer]
 	realTimers wheel[Timer, *Timer] // in real ticks
@@ -118,7 +118,7 @@ func newLoop(e *Engine, index int) (*Loop, error) {
 		servers:   make(map[netip.AddrPort]*serverWatch),
 		dials:     make(map[*Conn]*dialWatch),
 		acceptors: make(map[int]*acceptor),
-		watched:   make(map[int]func()),
+		watched:   make(map[int]*Watch),
 		batch:     newBatch(e.opts.Sends),
 	}
 	l.buf = l.space[maxRecord:]
@@ -206,8 +206,8 @@ func (l *Loop) dispatch(fd int, ev netpoll.IOEvent, fl netpoll.IOFlags) {
 		if a := l.acceptors[fd]; a != nil {
 			l.staggerProbes()
 			a.ready()
-		} else if ready := l.watched[fd]; ready != nil {
-			ready()
+		} else if w := l.watched[fd]; w != nil {
+			w.ready()
 		}
 		return
 	}

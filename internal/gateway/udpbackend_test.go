@@ -9,6 +9,7 @@ import (
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/testutil/freeport"
 	"github.com/kzfast/kzfast/internal/testutil/testkit"
+	"github.com/kzfast/kzfast/internal/util/udp"
 	"github.com/kzfast/kzfast/wsproto"
 )
 
@@ -20,6 +21,7 @@ func udpEcho(t *testing.T, addr string) (end func()) {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { c.Close() })
+	_ = testkit.Must(c.(*net.UDPConn).SyscallConn()).Control(func(fd uintptr) { udp.GrowBuffers(int(fd), 1<<20) })
 	go func() {
 		buf := make([]byte, session.MaxDatagram)
 		for {
@@ -89,4 +91,74 @@ func TestEmptyDatagramIsForwarded(t *testing.T) {
 			}
 		})
 	}
+}
+
+// Clients on all loops keep their sessions through reloads, in which the kernel holds their datagrams.
+func TestUDPProxyAcrossReloads(t *testing.T) {
+	t.Parallel()
+	for _, tt := range []struct{ accept, asked string }{{"127.0.0.1", "127.0.0.1"}, {"0.0.0.0", "127.0.0.1"}, {"::", "127.0.0.1"}, {"::", "::1"}, {"::1", "::1"}} {
+		t.Run(tt.accept+" at "+tt.asked, func(t *testing.T) {
+			t.Parallel()
+			if strings.Contains(tt.accept, ":") {
+				c, err := net.ListenPacket("udp6", "[::1]:0")
+				if err != nil {
+					t.Skip("needs IPv6")
+				}
+				c.Close()
+			}
+			back, port := localAddr(t), freeport.New(t)
+			udpEcho(t, back)
+			const loops = "<kz:gateway><kz:loops>3</kz:loops></kz:gateway>"
+			config := loops + serviceXML("udp", "proxy", "udp://"+hostPort(tt.accept, port), "<connect>udp://"+back+"</connect>")
+			r := startReloading(t, config)
+			clients := make([]net.Conn, r.loops()+1)
+			for i := range clients {
+				clients[i] = testkit.Must(net.Dial("udp", hostPort(tt.asked, port)))
+				defer clients[i].Close()
+				raw := testkit.Must(clients[i].(*net.UDPConn).SyscallConn())
+				_ = raw.Control(func(fd uintptr) { udp.GrowBuffers(int(fd), 1<<20) })
+				_ = clients[i].SetDeadline(time.Now().Add(patience))
+			}
+			buf := make([]byte, 1<<16)
+			for _, c := range clients {
+				burst := []string{"first", "", strings.Repeat("x", session.MaxDatagram), "last"}
+				for _, datagram := range burst {
+					testkit.Must(c.Write([]byte(datagram)))
+				}
+				r.reload(config)
+				for _, want := range burst {
+					if n, err := c.Read(buf); string(buf[:n]) != want || err != nil {
+						t.Fatalf("got %d bytes and %v, want %d", n, err, len(want))
+					}
+				}
+			}
+			if n := r.Sessions(); n != len(clients) {
+				t.Errorf("%d sessions, want %d", n, len(clients))
+			}
+			r.reload(loops + serviceXML("other", "echo", "ws://"+localAddr(t)+"/", ""))
+			testkit.Must(net.ListenPacket("udp", hostPort(tt.accept, port))).Close()
+		})
+	}
+}
+
+// ICMP's "port unreachable" ends the session, and the client's next datagram begins another one.
+func TestUDPClientOutlastsItsBackEnd(t *testing.T) {
+	t.Parallel()
+	back, at := localAddr(t), localAddr(t)
+	end := udpEcho(t, back)
+	g := start(t, serviceXML("udp", "proxy", "udp://"+at, "<connect>udp://"+back+"</connect>"))
+	c := testkit.Must(net.Dial("udp", at))
+	defer c.Close()
+	isEchoed := func() bool {
+		testkit.Must(c.Write([]byte("hello")))
+		_ = c.SetReadDeadline(time.Now().Add(100 * time.Millisecond))
+		_, err := c.Read(make([]byte, 10))
+		return err == nil
+	}
+	eventually(t, "an echo", isEchoed)
+	end()
+	testkit.Must(c.Write([]byte("anybody?")))
+	eventually(t, "the end of the session", func() bool { return g.Sessions() == 0 })
+	udpEcho(t, back)
+	eventually(t, "an echo from the new backend", isEchoed)
 }

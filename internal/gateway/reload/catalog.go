@@ -83,8 +83,7 @@ func (l *Catalog) EachPool(fn func(*upstream.Pool)) {
 	}
 }
 
-// PauseInput stops the background goroutines that read broadcast sources and UDP sockets from posting work to the event
-// loops, until resume is called.
+// PauseInput stops the reading of broadcast sources and UDP sockets, until resume is called.
 func (l *Catalog) PauseInput(listeners *accept.Listeners) (resume func()) {
 	var held []func()
 	for _, s := range l.list {

@@ -24,6 +24,7 @@ type UDPConn struct {
 	session.Unqueued
 	loop    *engine.Loop
 	fd      int
+	watch   *engine.Watch // nil until the socket is connected
 	addr    netip.AddrPort
 	handler session.Handler
 	paused  bool
@@ -40,7 +41,7 @@ func dialUDP(l *engine.Loop, addr netip.AddrPort, sources *engine.Sources, open 
 		err = sources.Connect(b.fd, addr)
 	}
 	if err == nil {
-		err = b.loop.Watch(b.fd, b.read)
+		b.watch, err = l.Watch(b.fd, b.read)
 	}
 	if err != nil {
 		b.end(err)
@@ -71,17 +72,17 @@ func socket(addr netip.AddrPort) (int, error) {
 	return fd, unix.SetNonblock(fd, true)
 }
 
-func (b *UDPConn) read() {
+func (b *UDPConn) read() (hasMore bool) {
 	buf := b.loop.Buffer()
 	for range datagramsPerTurn {
 		if b.paused || b.ended {
-			return
+			return false
 		}
-		n, err := unix.Read(b.fd, buf)
+		n, err := udp.Read(b.fd, buf)
 		switch {
 		case err == unix.EINTR:
 		case err == unix.EAGAIN:
-			return
+			return false
 		case err != nil: // ECONNREFUSED: nobody is there
 			b.end(err)
 		default:
@@ -91,7 +92,7 @@ func (b *UDPConn) read() {
 			}
 		}
 	}
-	b.loop.Post(b.read)
+	return true
 }
 
 // Write and Lend implement [session.Transport].
@@ -108,7 +109,7 @@ func (b *UDPConn) Send(p []byte) {
 		if b.ended {
 			return
 		}
-		if _, err := unix.Write(b.fd, datagram); err == unix.ECONNREFUSED {
+		if err := udp.Write(b.fd, datagram); err == unix.ECONNREFUSED {
 			b.end(err)
 		}
 	}
@@ -118,10 +119,10 @@ func (b *UDPConn) Send(p []byte) {
 func (b *UDPConn) Pause() { b.paused = true }
 
 func (b *UDPConn) Resume() {
-	if b.paused {
-		b.paused = false
-		b.loop.Post(b.read)
+	if b.paused && b.watch != nil {
+		b.watch.ReadLater()
 	}
+	b.paused = false
 }
 
 // end closes the socket and tells the handler why.
@@ -130,8 +131,10 @@ func (b *UDPConn) end(err error) {
 		return
 	}
 	b.ended = true
+	if b.watch != nil {
+		b.watch.Stop()
+	}
 	if b.fd >= 0 {
-		b.loop.Unwatch(b.fd)
 		unix.Close(b.fd)
 	}
 	b.loop.Post(func() { b.handler.Closed(err) })
@@ -162,7 +165,11 @@ func (b *UDPConn) Keep() (KeptUDP, bool) { return KeptUDP{b.fd, b.addr, b.paused
 func ResumeUDP(l *engine.Loop, k KeptUDP, open func(session.Transport) session.Handler) {
 	b := &UDPConn{loop: l, fd: k.FD, addr: k.Addr, paused: k.Paused}
 	b.handler = open(b)
-	if err := l.Watch(b.fd, b.read); err != nil {
+	if b.ended {
+		return
+	}
+	var err error
+	if b.watch, err = l.Watch(b.fd, b.read); err != nil {
 		b.end(err)
 	}
 }

@@ -50,7 +50,7 @@ func TestUDPBackEndHeldUp(t *testing.T) {
 		if !ok {
 			t.Error("not kept")
 		}
-		b.loop.Unwatch(b.fd)
+		b.watch.Stop()
 		ResumeUDP(b.loop, k, func(at session.Transport) session.Handler { next = at; return h })
 	})
 	defer onLoop(func() { next.Close() })

@@ -5,7 +5,7 @@ import "golang.org/x/sys/unix"
 // Duplicate returns a second Socket for the same kernel socket, which stays open until both are closed. It must not run
 // concurrently with [Socket.Rejoin].
 func Duplicate(s *Socket) (*Socket, error) {
-	fd, err := unix.FcntlInt(uintptr(s.FD()), unix.F_DUPFD_CLOEXEC, 0)
+	fd, err := duplicateFD(s.FD())
 	if err != nil {
 		return nil, err
 	}
@@ -18,3 +18,5 @@ func Duplicate(s *Socket) (*Socket, error) {
 	second.AllowSubstitute()
 	return second, nil
 }
+
+func duplicateFD(fd int) (int, error) { return unix.FcntlInt(uintptr(fd), unix.F_DUPFD_CLOEXEC, 0) }

@@ -1,7 +1,6 @@
 package udp
 
 import (
-	"errors"
 	"net/netip"
 	"strconv"
 
@@ -25,34 +24,28 @@ type packetInfo struct {
 	index       int        // index identifies the interface on which the datagram arrived.
 }
 
-// Send sends one datagram without blocking. If f.Local cannot be used as the source, such as a floating IP that has
-// moved to another host, the system chooses the source. Send is safe for any goroutine.
-func (s *Socket) Send(data []byte, f Flow) error {
-	var sendErr error
-	err := s.raw.Write(func(fd uintptr) bool {
-		sendErr = send(int(fd), data, f)
-		return true
-	})
-	return errors.Join(err, sendErr)
+// receiveFlow reads one datagram into buf, or fails with EAGAIN. control is scratch space. f is zero for a datagram that
+// is outside the scope.
+func receiveFlow(fd int, buf, control []byte, scope *groupScope) (n int, f Flow, err error) {
+	n, controlLen, from, err := receiveMessage(fd, buf, control)
+	for err == unix.EINTR {
+		n, controlLen, from, err = receiveMessage(fd, buf, control)
+	}
+	if err != nil {
+		return 0, f, err
+	}
+	if p := parsePacketInfo(control[:controlLen]); scope.admits(p) {
+		f = Flow{Remote: from, Local: p.local}
+	}
+	return n, f, nil
 }
 
-func send(fd int, data []byte, f Flow) error {
-	to := sockaddr(f.Remote)
-	if f.Local.IsValid() {
-		err := unix.Sendmsg(fd, data, sourceControl(f.Local), to, unix.MSG_DONTWAIT)
-		if err == nil || errors.Is(err, unix.EAGAIN) {
-			return err
-		}
+// addrInZone returns an IPv6 address with the zone of the interface index, or without a zone if index is 0.
+func addrInZone(ip [16]byte, index uint32) netip.Addr {
+	if index == 0 {
+		return netip.AddrFrom16(ip)
 	}
-	return unix.Sendto(fd, data, unix.MSG_DONTWAIT, to)
-}
-
-func sockaddr(a netip.AddrPort) unix.Sockaddr {
-	ip, port := a.Addr(), int(a.Port())
-	if ip.Is4() {
-		return &unix.SockaddrInet4{Port: port, Addr: ip.As4()}
-	}
-	return &unix.SockaddrInet6{Port: port, Addr: ip.As16(), ZoneId: zoneIndex(ip)}
+	return netip.AddrFrom16(ip).WithZone(strconv.Itoa(int(index)))
 }
 
 func zoneIndex(a netip.Addr) uint32 {

@@ -4,7 +4,6 @@ import (
 	"net"
 	"net/netip"
 	"os"
-	"strconv"
 	"sync"
 	"sync/atomic"
 	"syscall"
@@ -97,18 +96,12 @@ func (s *Socket) Receive(buf []byte, fn func(data []byte, f Flow)) error {
 				return true
 			}
 			defer s.dealing.Unlock()
-			n, controlLen, _, from, err := unix.Recvmsg(int(fd), buf, s.control, unix.MSG_DONTWAIT)
-			for err == unix.EINTR {
-				n, controlLen, _, from, err = unix.Recvmsg(int(fd), buf, s.control, unix.MSG_DONTWAIT)
-			}
+			n, from, err := receiveFlow(int(fd), buf, s.control, s.scope.Load())
 			if err == unix.EAGAIN {
 				return false
 			}
-			if fault = err; err != nil {
-				return true
-			}
-			if p := parsePacketInfo(s.control[:controlLen]); s.scope.Load().admits(p) {
-				fn(buf[:n], Flow{Remote: addrPort(from), Local: p.local})
+			if fault = err; from.Remote.IsValid() {
+				fn(buf[:n], from)
 			}
 			return true
 		})
@@ -133,18 +126,4 @@ func (s *Socket) wait() {
 func (s *Socket) Hold() (goOn func()) {
 	s.dealing.Lock()
 	return s.dealing.Unlock
-}
-
-func addrPort(sa unix.Sockaddr) netip.AddrPort {
-	switch sa := sa.(type) {
-	case *unix.SockaddrInet4:
-		return netip.AddrPortFrom(netip.AddrFrom4(sa.Addr), uint16(sa.Port))
-	case *unix.SockaddrInet6:
-		ip := netip.AddrFrom16(sa.Addr)
-		if sa.ZoneId != 0 {
-			ip = ip.WithZone(strconv.Itoa(int(sa.ZoneId)))
-		}
-		return netip.AddrPortFrom(ip, uint16(sa.Port))
-	}
-	return netip.AddrPort{}
 }

@@ -341,7 +341,7 @@ func (ls Upgrade) HoldDatagrams() (held []func()) {
 	defer ls.binding.Unlock()
 	for _, k := range ls.sockets {
 		if k.datagrams != nil {
-			held = append(held, k.datagrams.Conn.Hold())
+			held = append(held, k.datagrams.Hold())
 		}
 	}
 	return held

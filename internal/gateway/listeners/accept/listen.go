@@ -197,12 +197,11 @@ func (ls *Listeners) Close() {
 	}
 }
 
-// Stop waits for the HTTP/2 connections to end, and for the goroutines that read UDP sockets.
+// Stop waits for the HTTP/2 connections to end.
 func (ls *Listeners) Stop(ctx context.Context) {
 	if ls.sharedState == nil { // Run was never called
 		return
 	}
-	defer ls.readers.Wait()
 	for ctx.Err() == nil && ls.leaveHTTP2() > 0 {
 		tasks.Pause(ctx, 5*time.Millisecond)
 	}

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"net/netip"
 	"slices"
-	"sync"
 	"sync/atomic"
 
 	"github.com/kzfast/kzfast/conf"
@@ -20,7 +19,6 @@ import (
 type sharedState struct {
 	current atomic.Pointer[Listeners]
 	streams []*h2server.Worker // by loop index
-	readers sync.WaitGroup     // the goroutines that read UDP sockets
 
 	deferring atomic.Bool // no TLS handshake begins; see Upgrade.HoldClients
 }
@@ -112,7 +110,7 @@ func (s *Switchover) abandon() {
 	for _, k := range s.bound {
 		switch {
 		case k.udp:
-			k.datagrams.Close()
+			k.datagrams.Discard()
 		case engine.PipeName(k.addr) != "":
 			_ = k.listener.Close() // closing a pipe cannot fail
 		default:
@@ -126,8 +124,8 @@ func (s *Switchover) abandon() {
 	}
 }
 
-// Switch makes the new generation serve all new connections, and the next request on each existing one. The loops and
-// the UDP readers must be paused meanwhile.
+// Switch makes the new generation serve all new connections, and the next request on each existing one. The loops
+// must be paused meanwhile.
 func (s *Switchover) Switch() {
 	for k, old := range s.reused {
 		k.listener, k.datagrams, old.listener, old.datagrams = old.listener, old.datagrams, nil, nil
@@ -176,7 +174,7 @@ func (s *Switchover) Finish() {
 	from, to := s.From, s.To
 	for _, k := range s.bound {
 		if k.udp {
-			to.readers.Go(k.datagrams.Read)
+			k.datagrams.Start()
 		} else if engine.PipeName(k.addr) == "" {
 			if err := k.listener.Start(); err != nil {
 				to.Log.Error("listener not bound", "uri", k.accept.URI.String(), "addr", report.Address(k.addr), "err", err)

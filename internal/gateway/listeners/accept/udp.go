@@ -15,13 +15,13 @@ func (ls *Listeners) listenDatagrams(k *socket) (d *datagrams.Socket, err error)
 		}
 	}
 	k.inherited = nil
-	ls.readers.Go(d.Read)
+	d.Start()
 	return d, nil
 }
 
 func (ls *Listeners) datagramOptions(k *socket) datagrams.Options {
 	return datagrams.Options{
-		Log: ls.Log, Tasks: ls.Tasks, Route: k.raw, Accept: k.addr, Interface: k.owner.AcceptOptions.UDPInterface,
+		Log: ls.Log, Engine: ls.Engine, Route: k.raw, Accept: k.addr, Interface: k.owner.AcceptOptions.UDPInterface,
 		Idle: cmp.Or(k.owner.AcceptOptions.InactivityTimeout, ls.Config.Gateway.DatagramIdle), Counts: &k.counts.Counts, Workers: ls.Workers,
 	}
 }

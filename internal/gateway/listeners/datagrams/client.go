@@ -1,6 +1,7 @@
 package datagrams
 
 import (
+	"bytes"
 	"net/netip"
 	"sync/atomic"
 	"time"
@@ -26,8 +27,8 @@ type Client struct {
 	paused  bool
 	ended   bool
 
-	queued atomic.Int64               // cost of the datagrams that are posted to the loop, or held
-	local  atomic.Pointer[netip.Addr] // see [udp.Flow.Local]; the reading goroutine may learn it later
+	queued atomic.Int64               // cost of the datagrams that are in the inbox, or held
+	local  atomic.Pointer[netip.Addr] // see [udp.Flow.Local]; the reading loop may learn it later
 }
 
 func (c *Client) setLocal(a netip.Addr) { c.local.Store(&a) }
@@ -64,7 +65,11 @@ func (c *Client) expire() {
 	c.Close()
 }
 
+// receive passes data to the service, or holds a copy during a pause. The first datagram opens the session.
 func (c *Client) receive(data []byte) {
+	if c.handler == nil {
+		c.open()
+	}
 	c.deliver() // held datagrams go first: the task that Resume posts may be queued behind this one
 	if c.ended {
 		return
@@ -76,7 +81,7 @@ func (c *Client) receive(data []byte) {
 	case c.exceedsRate(data):
 		c.d.Counts.dropped.Add(1)
 	default:
-		c.hold(data)
+		c.hold(bytes.Clone(data))
 	}
 }
 

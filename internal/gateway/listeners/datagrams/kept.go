@@ -55,7 +55,7 @@ func Inherit(o Options, s *KeptSocket) (*Socket, error) {
 	c.bytesIn.Add(s.BytesIn)
 	c.bytesOut.Add(s.BytesOut)
 	c.dropped.Add(s.Dropped)
-	return &Socket{Options: o, Conn: conn}, nil
+	return newSocket(o, conn)
 }
 
 // Keep describes the client.

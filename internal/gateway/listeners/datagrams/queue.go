@@ -1,10 +1,6 @@
 package datagrams
 
-import (
-	"time"
-
-	"github.com/kzfast/kzfast/internal/session"
-)
+import "github.com/kzfast/kzfast/internal/session"
 
 // These limits bound the bytes of datagrams that wait for a busy loop or a paused service.
 const (
@@ -49,11 +45,10 @@ func (c *Client) takeHeld() []byte {
 	return data
 }
 
-// overflowed counts a datagram for which c had no room. Only the reading goroutine calls it.
+// overflowed counts a datagram for which c had no room. Only the reading loop calls it.
 func (d *Socket) overflowed(c *Client) {
 	d.Counts.dropped.Add(1)
-	if time.Since(d.warned) >= time.Minute {
-		d.warned = time.Now()
+	if d.reader.mayWarn() {
 		d.Log.Warn("datagrams dropped: they arrive faster than the service takes them", "addr", d.Accept.String(),
 			"client", c.RemoteAddr().String(), "client_limit", maxClientQueue, "socket_limit", maxSocketQueue)
 	}

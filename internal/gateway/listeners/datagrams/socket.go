@@ -3,18 +3,15 @@
 package datagrams
 
 import (
-	"errors"
 	"log/slog"
-	"net"
 	"net/netip"
 	"sync"
 	"sync/atomic"
 	"time"
 
+	"github.com/kzfast/kzfast/engine"
 	"github.com/kzfast/kzfast/internal/admin/metrics"
 	"github.com/kzfast/kzfast/internal/front"
-	"github.com/kzfast/kzfast/internal/session"
-	"github.com/kzfast/kzfast/internal/util/tasks"
 	"github.com/kzfast/kzfast/internal/util/udp"
 )
 
@@ -24,7 +21,7 @@ const maxClients = 8192
 // Options of a udp accept.
 type Options struct {
 	Log       *slog.Logger
-	Tasks     *tasks.Group
+	Engine    *engine.Engine
 	Route     *front.Route
 	Accept    netip.AddrPort // whose port may be 0
 	Interface string         // that it joins groups on; "" for the system's choice
@@ -38,17 +35,16 @@ type Options struct {
 // what is sent to it is a datagram each.
 type Socket struct {
 	Options
-	Conn *udp.Socket
+	Conn *udp.Port
 
-	closing sync.Mutex // held until a close is complete, so that the port is free when Stay fails; taken before mu
+	reader  reader
+	inboxes []inbox // by loop index
 
-	mu      sync.Mutex // guards the three below; a leaf of the lock order
+	mu      sync.Mutex // guards the three below
 	clients clientTable
 	leaving bool // the socket is closed with the last conversation
 	left    bool // it has been
 
-	next   int          // loop of the next client; reading goroutine only
-	warned time.Time    // of dropped datagrams; the same
 	queued atomic.Int64 // sum of Client.queued
 }
 
@@ -58,54 +54,34 @@ func Listen(o Options) (*Socket, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Socket{Options: o, Conn: conn}, nil
+	return newSocket(o, conn)
 }
 
-// Reconfigure gives the socket the route and the idle timeout of the next generation. The loops are parked meanwhile,
-// and its reader is held.
+// newSocket takes ownership of conn. The port number chooses the loop that reads it, which spreads a gateway's sockets
+// over its loops.
+func newSocket(o Options, conn *udp.Socket) (*Socket, error) {
+	port, err := udp.NewPort(conn)
+	if err != nil {
+		return nil, err
+	}
+	d := &Socket{Options: o, Conn: port, inboxes: make([]inbox, len(o.Workers))}
+	d.reader.loop = o.Engine.Loop(int(port.Addr().Port()) % len(o.Workers))
+	for i := range d.inboxes {
+		d.inboxes[i] = inbox{d: d, loop: o.Engine.Loop(i)}
+	}
+	return d, nil
+}
+
+// Reconfigure gives the socket the route and the idle timeout of the next generation. The loops are parked meanwhile.
 func (d *Socket) Reconfigure(o Options) {
 	d.Route, d.Idle = o.Route, o.Idle
 }
 
 // Addr is where the socket listens.
-func (d *Socket) Addr() netip.AddrPort { return d.Conn.LocalAddr().(*net.UDPAddr).AddrPort() }
+func (d *Socket) Addr() netip.AddrPort { return d.Conn.Addr() }
 
-// Close ends all conversations.
-func (d *Socket) Close() { d.Conn.Close() }
-
-// Read is the one goroutine of the accept.
-func (d *Socket) Read() {
-	buf := make([]byte, session.MaxDatagram+1)
-	for {
-		err := d.Conn.Receive(buf, d.received)
-		switch {
-		case errors.Is(err, net.ErrClosed):
-			return
-		case err != nil:
-			d.Log.Debug("datagram not read", "addr", d.Addr().String(), "err", err)
-			tasks.Pause(d.Tasks.Ctx, 10*time.Millisecond)
-		}
-	}
-}
-
-// received gives a datagram to the loop of its client.
-func (d *Socket) received(data []byte, from udp.Flow) {
-	d.Counts.bytesIn.Add(uint64(len(data)))
-	p := d.client(from)
-	if p == nil {
-		return
-	}
-	if !p.hasRoom(data) {
-		d.overflowed(p)
-		return
-	}
-	data = append([]byte(nil), data...)
-	p.charge(costOf(data))
-	p.w.Loop.Post(func() {
-		p.receive(data)
-		p.charge(-costOf(data))
-	})
-}
+// Discard closes a socket that was never started. Unlike Close, it frees the port before it returns.
+func (d *Socket) Discard() { d.Conn.Close() }
 
 // client finds the conversation of a client address, or begins one; nil when
 // there is no room or the service takes nobody.
@@ -123,13 +99,13 @@ func (d *Socket) client(from udp.Flow) *Client {
 		d.Counts.Draining.Add(1)
 		return nil
 	}
-	d.next = (d.next + 1) % len(d.Workers)
-	p := &Client{d: d, addr: from.Remote, w: d.Workers[d.next].Worker}
+	r := &d.reader
+	p := &Client{d: d, addr: from.Remote, w: d.Workers[(r.loop.Index()+r.nextLoop)%len(d.Workers)].Worker}
+	r.nextLoop = (r.nextLoop + 1) % len(d.Workers)
 	p.setLocal(from.Local)
 	d.clients.add(p)
 	d.Counts.accepted.Add(1)
 	d.Counts.open.Add(1)
-	p.w.Loop.Post(p.open)
 	return p
 }
 
@@ -144,9 +120,12 @@ func (d *Socket) add(p *Client) {
 func (d *Socket) forget(p *Client) {
 	d.mu.Lock()
 	d.clients.remove(p)
+	isUnused := d.isUnused()
 	d.mu.Unlock()
 	d.Counts.open.Add(-1)
-	d.closeEmpty()
+	if isUnused {
+		d.reader.loop.Post(d.closeIfUnused)
+	}
 }
 
 // Leave closes the socket when no conversation needs it any more. New ones are
@@ -155,29 +134,28 @@ func (d *Socket) Leave() {
 	d.mu.Lock()
 	d.leaving = true
 	d.mu.Unlock()
-	d.closeEmpty()
+	d.reader.loop.Post(d.closeIfUnused)
 }
 
 // Stay undoes leave; false means that it is too late.
 func (d *Socket) Stay() bool {
-	d.closing.Lock()
-	defer d.closing.Unlock()
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.leaving = false
 	return !d.left
 }
 
-// closeEmpty closes a socket that is leaving and has no clients. Close waits for the reader, which may need mu.
-func (d *Socket) closeEmpty() {
-	d.closing.Lock()
-	defer d.closing.Unlock()
+// isUnused reports whether the socket is leaving and has no clients. The caller must hold mu.
+func (d *Socket) isUnused() bool { return d.leaving && d.clients.count == 0 }
+
+// closeIfUnused runs on the reading loop. It holds mu while it closes the socket, so that the port is free when Stay
+// fails.
+func (d *Socket) closeIfUnused() {
 	d.mu.Lock()
-	isDue := d.leaving && d.clients.count == 0 && !d.left
-	d.left = d.left || isDue
-	d.mu.Unlock()
-	if isDue {
-		d.Conn.Close()
+	defer d.mu.Unlock()
+	if d.reader.isWanted && d.isUnused() {
+		d.left = true
+		d.close()
 	}
 }
 

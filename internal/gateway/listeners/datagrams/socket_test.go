@@ -2,33 +2,39 @@ package datagrams
 
 import (
 	"net"
-	"net/netip"
 	"testing"
-	"time"
 
-	"github.com/kzfast/kzfast/internal/front"
 	"github.com/kzfast/kzfast/internal/testutil/testkit"
-	"github.com/kzfast/kzfast/internal/util/udp"
 )
 
-// Closing a socket waits for its reader, which must still be able to look up a client.
-func TestLeaveWhileADatagramIsRead(t *testing.T) {
-	d := testkit.Must(Listen(Options{Accept: netip.MustParseAddrPort("127.0.0.1:0"), Route: new(front.Route), Counts: new(Counts)}))
-	d.Route.Unbound.Store(true)
-	sender := testkit.Must(net.Dial("udp", d.Addr().String()))
-	defer sender.Close()
-	testkit.Must(sender.Write([]byte("late")))
+func TestSocketLeavesWithItsLastClient(t *testing.T) {
+	r := newRig(t, 2)
+	c, _ := r.connect(1, nil)
+	isOpen := func() (open bool) {
+		r.settled(func() { open = r.Conn.FD() >= 0 })
+		return open
+	}
+	if r.Leave(); !isOpen() {
+		t.Fatal("closed although it has a client")
+	}
+	resume := r.Hold()
+	if r.settled(c.Close); !isOpen() {
+		t.Fatal("closed while a snapshot may refer to it")
+	}
+	if resume(); isOpen() || r.Stay() {
+		t.Fatal("still open without a client")
+	}
+	testkit.Must(net.ListenUDP("udp", net.UDPAddrFromAddrPort(r.Addr()))).Close()
+}
 
-	left := make(chan struct{}, 1)
-	go d.Conn.Receive(make([]byte, 16), func(data []byte, f udp.Flow) {
-		go func() {
-			d.Leave()
-			left <- struct{}{}
-		}()
-		for d.Conn.FD() >= 0 { // The close has not begun yet.
-			time.Sleep(time.Millisecond)
+func TestStayOvertakesLeave(t *testing.T) {
+	r, received := newRig(t, 1), false
+	r.settled(func() {
+		if r.Leave(); !r.Stay() {
+			t.Error("too late, although the loop has not run")
 		}
-		d.received(data, f)
 	})
-	testkit.Eventually(t, "the return of Leave", func() bool { return len(left) == 1 })
+	_, conn := r.connect(0, func([]byte) { received = true })
+	testkit.Must(conn.Write(nil))
+	r.await("the datagram", func() bool { return received })
 }

@@ -8,8 +8,8 @@ import (
 )
 
 func TestClientKeepsTheFirstLocalAddressThatItUses(t *testing.T) {
-	s := newBusySocket()
-	c, _ := s.newClient(false) // It has no local address, like a client of an earlier release.
+	s := newRig(t, 1)
+	c, _ := s.connect(0, nil) // It has no local address, like a client of an earlier release.
 	first := udp.Flow{Remote: c.addr, Local: netip.MustParseAddr("fd00::1")}
 	if s.clients.match(first) != c {
 		t.Error("the client has lost its session")
