@@ -4,26 +4,22 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"math/bits"
 	"sync"
 )
 
-// Measure checks a compressed message, whose payload over all its frames is src, without decompressing it. A reference
-// to earlier content states its length, so the exact size needs no window. With hasContext, references may reach into
-// earlier messages.
+// Measure checks the size of a compressed message, whose payload over all its frames is src, without decompressing it.
+// A reference to earlier content states its length, so the exact size needs no window, also with context takeover.
 //
 // The error is a *CloseError: 1009 if the content exceeds maxOut, and 1007 if src is not deflate. Unlike [Inflate],
 // it sets no limit on the ratio of compression, since its cost does not grow with the content.
 // A message must end with a block (RFC 7692 §7.2.1), or else a receiver that keeps its context would read
-// the next one differently than Measure does. Text is not checked. Measure is safe for any goroutine.
-func Measure(src []byte, maxOut int64, hasContext bool, pause Pause) (err error) {
+// the next one differently than Measure does. Text, and how far back a reference reaches, are left to the receiver.
+// Measure is safe for any goroutine.
+func Measure(src []byte, maxOut int64, pause Pause) (err error) {
 	m := measures.Get().(*measure)
 	m.buf = append(append(append(m.buf[:0], src...), flushTail...), make([]byte, 2*8)...)
 	m.end = len(src) + len(flushTail)
 	m.at, m.bits, m.n, m.size, m.streams, m.limit = 0, 0, 0, 0, 0, (&Limits{MaxMessage: maxOut}).maxMessage(false)
-	if m.history = 0; hasContext {
-		m.history = window
-	}
 	if m.pause, m.last = pause, len(m.buf)-8; pause != nil {
 		m.last = min(m.last, PaceBytes)
 	}
@@ -62,108 +58,16 @@ type measure struct {
 	last  int  // from behind here, eight bytes are read only after advance
 	pause Pause
 
-	history int64 // bytes of earlier messages that a match may reach
-	streams int   // final blocks so far
+	streams int // final blocks so far
 
-	lengths          [maxLiterals + maxDistances]uint8
-	literals         codes
-	distances, sizes codes
+	// These describe the current dynamic block.
+	lengths   [maxLiterals + maxDistances]uint8
+	codes     blockCodes
+	sizes     huffmanCode // the code for lengths
+	sizeTable [1 << 7]symbol
 }
 
 var measures = sync.Pool{New: func() any { return new(measure) }}
-
-const (
-	maxLiterals  = 288
-	maxDistances = 32
-	tableBits    = 9 // of codes that are found at once
-)
-
-// A symbol says what a code stands for:
-//
-//	bits  0-4   length of the code
-//	      5-9   number of extra bits behind it
-//	      10-11 its kind
-//	      12-   length or distance without the extra bits
-type symbol uint32
-
-const (
-	literal symbol = iota << 10
-	match
-	endOfBlock
-	kinds = 3 << 10
-)
-
-// codes are the symbols of a Huffman code.
-type codes struct {
-	table  [1 << tableBits]symbol // by the next bits; 0 for longer codes, and for none
-	counts [16]uint16             // of codes by length
-	sorted [maxLiterals]symbol    // by code
-}
-
-// next gives the symbol at the front of bits, 0 for none.
-func (c *codes) next(in uint64) symbol {
-	if s := c.table[in&(1<<tableBits-1)]; s != 0 {
-		return s
-	}
-	return c.long(in)
-}
-
-// long is next for any code.
-func (c *codes) long(in uint64) symbol {
-	code, first, index := 0, 0, 0
-	for n := 1; n < len(c.counts); n++ {
-		code |= int(in & 1)
-		in >>= 1
-		count := int(c.counts[n])
-		if code-first < count {
-			return c.sorted[index+code-first]
-		}
-		index += count
-		first = (first + count) << 1
-		code <<= 1
-	}
-	return 0
-}
-
-// build makes the code whose symbols have these lengths. It reports false for one that is not complete, but
-// that of a single symbol.
-func (c *codes) build(lengths []uint8, symbols []symbol) bool {
-	clear(c.counts[:])
-	for _, n := range lengths {
-		c.counts[n]++
-	}
-	used := len(lengths) - int(c.counts[0])
-	c.counts[0] = 0
-	var index [17]int // of the next symbol by length
-	left := 1
-	for n := 1; n < len(c.counts); n++ {
-		count := int(c.counts[n])
-		if left = left<<1 - count; left < 0 {
-			return false
-		}
-		index[n+1] = index[n] + count
-	}
-	if single := used == 1 && c.counts[1] == 1; left > 0 && used > 0 && !single {
-		return false
-	}
-	for i, n := range lengths {
-		if n > 0 {
-			c.sorted[index[n]] = symbols[i] | symbol(n)
-			index[n]++
-		}
-	}
-	c.table[0] = 0
-	code, at := 0, 0
-	for n := 1; n <= tableBits; n++ { // a longer code ends a shorter one, or what begins none yet
-		copy(c.table[1<<(n-1):1<<n], c.table[:])
-		for range c.counts[n] {
-			c.table[bits.Reverse16(uint16(code))>>(16-n)] = c.sorted[at]
-			code, at = code+1, at+1
-		}
-		code <<= 1
-	}
-	return true
-}
 
 // fill has at least 56 bits there, of which those behind the end are 0.
 func (m *measure) fill() {
@@ -201,9 +105,9 @@ func (m *measure) block() bool {
 	case 0:
 		ok = m.stored()
 	case 1:
-		ok = m.content(fixedLiterals, fixedDistances)
+		ok = m.content(fixedCodes)
 	case 2:
-		ok = m.dynamic() && m.content(&m.literals, &m.distances)
+		ok = m.dynamic() && m.content(&m.codes)
 	}
 	return ok && (!isFinal || m.nextStream())
 }
@@ -235,82 +139,54 @@ func (m *measure) stored() bool {
 	return m.size <= m.limit
 }
 
-// content counts what a compressed block stands for. It is most of the work, and keeps what it needs at hand.
-func (m *measure) content(literals, distances *codes) bool {
-	bits, n, at, size, buf := m.bits, m.n, m.at, m.size, m.buf
-	for size <= m.limit {
-		if n < 48 {
-			if at > m.last && !m.advance(at) || at-int(n>>3) > m.end {
-				return false
-			}
-			bits |= binary.LittleEndian.Uint64(buf[at:]) << (n & 63)
-			at += int(63-n) >> 3
-			n |= 56
-		}
-		s := literals.table[bits&(1<<tableBits-1)]
-		if s == 0 {
-			if s = literals.long(bits); s == 0 {
-				return false
-			}
-		}
-		bits >>= s & 31
-		n -= uint(s & 31)
-		if s&kinds == literal {
-			size++
-			continue
-		}
-		if s&kinds == endOfBlock {
-			m.bits, m.n, m.at, m.size = bits, n, at, size
-			return !m.over()
-		}
-		extra := s >> 5 & 31
-		length := int64(s>>12) + int64(bits&(1<<extra-1))
-		bits >>= extra
-		d := distances.table[bits&(1<<tableBits-1)]
-		if d == 0 {
-			if d = distances.long(bits); d == 0 {
-				return false
-			}
-		}
-		bits >>= d & 31
-		more := d >> 5 & 31
-		back := int64(d>>12) + int64(bits&(1<<more-1))
-		bits >>= more
-		n -= uint(extra + d&31 + more)
-		if back > min(size+m.history, window) || length > 258 {
+// content counts what a compressed block stands for.
+func (m *measure) content(c *blockCodes) bool {
+	var s symbol
+	for m.size <= m.limit {
+		if m.at > m.last && !m.advance(m.at) || m.over() {
 			return false
 		}
-		size += length
+		s = m.skim(c, s)
+		m.fill()
+		if s = c.find(s, m.bits); s == 0 {
+			return false
+		}
+		m.size += s.value(m.bits)
+		m.take(s.width())
+		if s&isEndOfBlock != 0 {
+			return m.size <= m.limit && !m.over()
+		}
 	}
-	m.size = size
 	return false
 }
 
-// fixedLiterals and fixedDistances are the codes that no block has to bring (RFC 1951 §3.2.6).
-var fixedLiterals, fixedDistances = func() (l, d *codes) {
-	var lengths [maxLiterals + maxDistances]uint8
-	for i := range lengths {
-		switch {
-		case i < 144:
-			lengths[i] = 8
-		case i < 256:
-			lengths[i] = 9
-		case i < 280:
-			lengths[i] = 7
-		case i < maxLiterals:
-			lengths[i] = 8
-		default:
-			lengths[i] = 5
+// skim counts short symbols in threes, until it meets another kind or has read beyond m.last. s is the symbol
+// before them, and the result is the last one that it has counted.
+//
+// This is nearly all of the work. No processor can predict whether a literal or a match comes next, so skim takes the
+// same steps for literals, lengths and distances, and lets each symbol choose the table for the next.
+func (m *measure) skim(c *blockCodes, s symbol) symbol {
+	in, n := m.bits, m.n // With more variables than these, the compiler runs out of registers.
+	for m.at <= m.last {
+		in |= binary.LittleEndian.Uint64(m.buf[m.at:m.at+8]) << (n & 63)
+		m.bits, m.at = in, m.at+int(n^63)>>3
+		n |= 56
+		first := c.lookUp(s, in)
+		in >>= first.width()
+		second := c.lookUp(first, in)
+		in >>= second.width()
+		third := c.lookUp(second, in)
+		if first&second&third&isShort == 0 {
+			m.n = n
+			return s
 		}
+		sum := uint64(first) + uint64(second) + uint64(third) // Neither the widths nor the values overflow their fields.
+		s, in, n = third, in>>third.width(), n-symbol(sum).width()
+		m.size += int64(sum >> valueShift)
 	}
-	l, d = new(codes), new(codes)
-	l.build(lengths[:maxLiterals], literalSymbols[:])
-	d.build(lengths[maxLiterals:], distanceSymbols[:])
-	return l, d
-}()
-
-// sizeOrder is the order in which the lengths of the code for lengths stand (RFC 1951 §3.2.7).
-var sizeOrder = [...]uint8{16, 17, 18, 0, 8, 7, 9, 6, 10, 5, 11, 4, 12, 3, 13, 2, 14, 1, 15}
+	m.bits, m.n = in, n
+	return s
+}
 
 func (m *measure) dynamic() bool {
 	m.fill()
@@ -325,10 +201,10 @@ func (m *measure) dynamic() bool {
 		}
 		lengths[i] = uint8(m.take(3))
 	}
-	if !m.sizes.build(lengths[:], sizeSymbols[:]) || !m.readLengths(m.lengths[:literals+distances]) || m.lengths[256] == 0 {
+	if !m.sizes.build(m.sizeTable[:], lengths[:], sizeSymbols[:]) || !m.readLengths(m.lengths[:literals+distances]) || m.lengths[256] == 0 {
 		return false
 	}
-	return m.literals.build(m.lengths[:literals], literalSymbols[:]) && m.distances.build(m.lengths[literals:literals+distances], distanceSymbols[:])
+	return m.codes.build(m.lengths[:literals], m.lengths[literals:literals+distances])
 }
 
 // readLengths reads the lengths of the two codes of a block.
@@ -339,12 +215,12 @@ func (m *measure) readLengths(to []uint8) bool {
 				return false
 			}
 		}
-		s := m.sizes.next(m.bits)
+		s := m.sizeTable[m.bits%uint64(len(m.sizeTable))]
 		if s == 0 {
 			return false
 		}
-		m.take(uint(s & 31))
-		value, times := uint8(s>>12), 1
+		m.take(s.width())
+		value, times := uint8(s>>valueShift), 1
 		switch value {
 		case 16:
 			if i == 0 {
@@ -365,43 +241,4 @@ func (m *measure) readLengths(to []uint8) bool {
 		}
 	}
 	return true
-}
-
-// The symbols without the length of their code. Those that may not be used have none.
-var (
-	literalSymbols  = literalsOf()
-	distanceSymbols = distancesOf()
-	sizeSymbols     = func() (s [len(sizeOrder)]symbol) {
-		for i := range s {
-			s[i] = symbol(i) << 12
-		}
-		return s
-	}()
-)
-
-func literalsOf() (s [maxLiterals]symbol) {
-	for i := range 256 {
-		s[i] = literal
-	}
-	s[256] = endOfBlock
-	length := 3
-	for i := 257; i < 285; i++ {
-		extra := max(0, (i-261)/4)
-		s[i] = match | symbol(extra)<<5 | symbol(length)<<12
-		length += 1 << extra
-	}
-	s[285] = match | 258<<12
-	s[286], s[287] = match|259<<12, match|259<<12 // which is too long
-	return s
-}
-
-func distancesOf() (s [maxDistances]symbol) {
-	distance := 1
-	for i := range 30 {
-		extra := max(0, (i-2)/2)
-		s[i] = symbol(extra)<<5 | symbol(distance)<<12
-		distance += 1 << extra
-	}
-	s[30], s[31] = 1<<31, 1<<31 // further back than the window
-	return s
 }

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"io"
 	"math/rand/v2"
 	"strings"
 	"testing"
@@ -35,22 +36,29 @@ func packed(t testing.TB, level int, text []byte) []byte {
 }
 
 // measuredCode returns the close code with which Measure refuses a message, or 0.
-func measuredCode(src []byte, limit int64, hasContext bool) Code {
-	if err, ok := errors.AsType[*CloseError](Measure(src, limit, hasContext, nil)); ok {
+func measuredCode(src []byte, limit int64) Code {
+	if err, ok := errors.AsType[*CloseError](Measure(src, limit, nil)); ok {
 		return err.Code
 	}
 	return 0
 }
 
-// measured reports whether Measure accepts a message, which Inflate must then accept too, with the same size.
+// measured reports whether Measure accepts a message. The inflater of a receiver with a full window must then accept it
+// too, with the same size.
 func measured(t *testing.T, src []byte, limit int64) bool {
 	t.Helper()
-	if measuredCode(src, limit, false) != 0 {
+	if measuredCode(src, limit) != 0 {
 		return false
 	}
-	out, err := Inflate(nil, src, limit)
-	if n := int64(len(out)); err != nil || n > 1 && measuredCode(src, n-1, false) != CodeTooBig {
-		t.Fatalf("measured as fine; it inflates to %d bytes, %v", len(out), err)
+	var n int64
+	for rest := bytes.NewReader(append(bytes.Clone(src), inflateTail...)); rest.Len() > len(inflateTail); {
+		size, err := io.Copy(io.Discard, flate.NewReaderDict(rest, make([]byte, 32<<10)))
+		if n += size; err != nil {
+			t.Fatalf("measured as fine; after %d bytes: %v", n, err)
+		}
+	}
+	if n > 1 && (measuredCode(src, n) != 0 || measuredCode(src, n-1) != CodeTooBig) {
+		t.Fatalf("measured as something else than its %d bytes", n)
 	}
 	return true
 }
@@ -65,13 +73,9 @@ func TestMeasureWithContext(t *testing.T) {
 		w.Flush()
 	}
 	repeat := bytes.TrimSuffix(b.Bytes(), []byte(flushTail))
-	for _, tt := range []struct {
-		limit      int64
-		hasContext bool
-		want       Code
-	}{{20_000, true, 0}, {19_999, true, CodeTooBig}, {20_000, false, CodeInvalidPayload}} {
-		if got := measuredCode(repeat, tt.limit, tt.hasContext); got != tt.want {
-			t.Errorf("%+v: got %d for %d bytes", tt, got, len(repeat))
+	for limit, want := range map[int64]Code{20_000: 0, 19_999: CodeTooBig} {
+		if got := measuredCode(repeat, limit); got != want {
+			t.Errorf("limit %d: got %d for %d bytes, want %d", limit, got, len(repeat), want)
 		}
 	}
 }
@@ -98,11 +102,11 @@ func TestMeasureNeedsWholeBlocks(t *testing.T) {
 		if tt.want == CodeInvalidPayload {
 			limit = 1 << 20
 		}
-		if got := measuredCode([]byte(tt.src), limit, true); got != tt.want {
+		if got := measuredCode([]byte(tt.src), limit); got != tt.want {
 			t.Errorf("%s: got %d, want %d", name, got, tt.want)
 		}
 	}
-	if got := measuredCode(Deflate(nil, make([]byte, 2*inflateFree)), 2*inflateFree, true); got != 0 {
+	if got := measuredCode(Deflate(nil, make([]byte, 2*inflateFree)), 2*inflateFree); got != 0 {
 		t.Errorf("beyond the ratio of Inflate: got %d, want none", got)
 	}
 }
@@ -129,10 +133,10 @@ func TestMeasure(t *testing.T) {
 				t.Errorf("%s at level %d: not measured", name, level)
 			}
 			if n := int64(len(text)); n > 1 {
-				if measuredCode(src, n, false) != 0 {
+				if measuredCode(src, n) != 0 {
 					t.Errorf("%s at level %d: %d bytes are said to be more", name, level, n)
 				}
-				if measuredCode(src, n-1, false) != CodeTooBig {
+				if measuredCode(src, n-1) != CodeTooBig {
 					t.Errorf("%s at level %d: %d bytes are said to be no more than %d", name, level, n, n-1)
 				}
 			}
@@ -170,7 +174,7 @@ func BenchmarkMeasure(b *testing.B) {
 	b.Run("measure", func(b *testing.B) {
 		b.ReportAllocs()
 		for i := 0; b.Loop(); i++ {
-			if err := Measure(messages[i%len(messages)], 1<<20, false, nil); err != nil {
+			if err := Measure(messages[i%len(messages)], 1<<20, nil); err != nil {
 				b.Fatal(err)
 			}
 		}

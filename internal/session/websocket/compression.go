@@ -81,7 +81,7 @@ func (c *compression) mayPass(s *Conn) bool {
 func (c *compression) decode(s *Conn, op wsproto.Opcode, deflated []byte, pause wsproto.Pause) (*buffers.Buffer, error) {
 	if c.mayPass(s) {
 		// mayPass is checked again, because the receiver may have changed while Measure yielded to the event loop.
-		if err := wsproto.Measure(deflated, c.limits.MaxMessage, c.terms.ClientContext, pause); err != nil || c.mayPass(s) {
+		if err := wsproto.Measure(deflated, c.limits.MaxMessage, pause); err != nil || c.mayPass(s) {
 			return nil, err
 		}
 	}
