@@ -217,8 +217,12 @@ func TestStandbyGetsOnlyClientsThatHaveWaitedTheConnectTimeout(t *testing.T) {
 			second, standby := c.listenNarrow()
 			second.acceptEvery(0)
 			g := c.run(c.service(c.at, c.connects(primary, standby), "<kz:connect.timeout>"+timeout+"</kz:connect.timeout>", ""))
-			wait := c.crowd(40)
-			eventually(t, "clients wait", func() bool { return appPool(g).Waiting() > 0 })
+			const clients = 40
+			wait := c.crowd(clients)
+			// On a busy machine, the clients may start so slowly that a primary which accepts meanwhile keeps up with them.
+			eventually(t, "all clients have arrived", func() bool {
+				return appPool(g).Waiting()+appPool(g).Endpoints()[0].Leases() >= clients || second.heard.Load() > 0
+			})
 			first.acceptEvery(100 * time.Millisecond)
 			if wait(); (second.heard.Load() > 0) != spills {
 				t.Errorf("the standby has served %d clients", second.heard.Load())
