@@ -73,6 +73,7 @@ type Pacer struct {
 
 	progressAt   time.Time // when the server last acknowledged or responded
 	stalledSince time.Time // when the current run of drops began; zero after any progress
+	giveUps      int       // the clients that have given up during that run
 	servedAt     time.Time // when the server last responded
 	refusedAt    time.Time // when the server first rejected a handshake after its last success
 	servedDial   time.Time // when the newest answered connection was dialed
@@ -107,7 +108,27 @@ func (p *Pacer) ProgressAt() time.Time {
 func (p *Pacer) IsStalled() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	return p.isStalled()
+}
+
+func (p *Pacer) isStalled() bool {
 	return !p.stalledSince.IsZero() && time.Since(p.stalledSince) >= rttProbeTime
+}
+
+// GiveUp records that a client has given up waiting. It counts only while the server is stalled.
+func (p *Pacer) GiveUp() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.isStalled() {
+		p.giveUps++
+	}
+}
+
+// GiveUps returns how many clients have given up during the server's latest stall.
+func (p *Pacer) GiveUps() int {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.giveUps
 }
 
 // IsFull reports whether the limit on concurrent connects is reached. If so, [Queue.OnRoom] is called once there is
@@ -256,7 +277,7 @@ func (p *Pacer) noteDrop(now time.Time, w *Watch) {
 	}
 	p.status.Drops++
 	if p.stalledSince.IsZero() {
-		p.stalledSince = latest(w.began, p.progressAt)
+		p.stalledSince, p.giveUps = latest(w.began, p.progressAt), 0
 	}
 }
 

@@ -98,18 +98,15 @@ func (a Admission) awaitsWindow(e *Endpoint, policy Policy) bool {
 	return policy == Hash
 }
 
-// longestDefaultTimeout is the default connect timeout of an http.proxy. That of a proxy is shorter.
-const longestDefaultTimeout = 10 * time.Second
-
-// leavesFrozen reports whether e has stopped accepting connections, and the client should take a standby. Waiters would
-// give up and retry, and e would get all their attempts at once when it resumes.
+// leavesFrozen reports whether e has stopped accepting connections, and the client should take a standby. A pause that
+// the clients outwait moves only those that exceed e's maximum, as they would without pacing. But once a long run of
+// them has given up, all leave: they would retry, and e would get all their attempts at once when it resumes.
 //
-// An operator who has raised the connect timeout wants clients to wait. Then only those leave that exceed e's maximum,
-// as they would without pacing. A client that has yet to join the queue is checked again as soon as it joins.
+// A client that has yet to join the queue is checked again as soon as it joins.
 func (a Admission) leavesFrozen(e *Endpoint) bool {
 	l := a.lease
 	others := e.leases.Load() + l.pool.queue.slots() - l.slot()
-	return (l.pool.connectTimeout <= longestDefaultTimeout || l.isAtMaximum(slots(others))) && e.pacer.IsStalled()
+	return e.pacer.IsStalled() && (e.pacer.GiveUps() >= longRun || l.isAtMaximum(slots(others)))
 }
 
 // reserveConnect reserves one of e's concurrent connects if the client is being throttled, and reports false if all are

@@ -90,26 +90,32 @@ func TestOnlyAFrozenPrimaryLosesItsWaitersToAStandby(t *testing.T) {
 	for name, c := range map[string]struct {
 		options       Options
 		acceptsNone   time.Duration
+		giveUps       int
 		wantAtStandby int
 	}{
-		"frozen":                 {Options{Maximum: 5}, frozen, 5},
-		"frozen, a long timeout": {Options{Maximum: 5}, frozen, 3},
-		"frozen, no maximum":     {Options{}, frozen, 8},
-		"frozen, a backup":       {Options{Weights: []int{1, 0}}, frozen, 0},
-		"busy":                   {Options{Maximum: 5}, frozen / 2, 0},
-		"limit on handshakes":    {Options{Maximum: 5, Handshakes: 1}, frozen, 0},
+		"paused":                   {Options{}, frozen, 0, 0},
+		"paused, with a maximum":   {Options{Maximum: 5}, frozen, 0, 3},
+		"a few clients give up":    {Options{}, frozen, longRun - 1, 0},
+		"many clients give up":     {Options{}, frozen, longRun, 8},
+		"they give up at a backup": {Options{Weights: []int{1, 0}}, frozen, longRun, 0},
+		"busy":                     {Options{Maximum: 5}, frozen / 2, longRun, 0},
+		"limit on handshakes":      {Options{Maximum: 5, Handshakes: 1}, frozen, 0, 0},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			r, lp := newRig(t, 2, c.options), new(loop)
 			r.SetConnectTimeout(5 * time.Second)
-			if name == "frozen, a long timeout" {
-				r.SetConnectTimeout(time.Minute)
-			}
 			primary := r.Endpoints()[0]
 			if c.options.Handshakes == 0 {
 				fillWindow(primary)
 			}
+			began := time.Now()
 			time.Sleep(c.acceptsNone)
+			for range c.giveUps {
+				l := r.NewLease(Request{})
+				l.Admission().beginPacing(began)
+				l.Admission().Wait(time.Time{}, lp.Post, func(error) {})
+				l.Release()
+			}
 			var leases [8]Lease
 			atStandby := 0
 			for i := range leases {

@@ -104,7 +104,7 @@ func (q *waitQueue) cancel(w *waiter) bool {
 		w.reportLimit()
 		q.patience.GiveUp(time.Since(w.since))
 		if w.lease.Admission().isPaced() {
-			q.stall.noteClientTimeout(w.since)
+			q.noteGiveUp(w.since)
 		}
 	}
 	return waiting

@@ -29,6 +29,17 @@ func (s *stall) noteClientTimeout(since time.Time) {
 	}
 }
 
+// noteGiveUp records that a paced client has disconnected. since is when it began to wait. With InOrder, that counts
+// against each endpoint that is stalled; see [Admission.leavesFrozen]. The caller must hold q.mu.
+func (q *waitQueue) noteGiveUp(since time.Time) {
+	q.stall.noteClientTimeout(since)
+	if p := q.state.active.Load(); p.o.Policy == InOrder && time.Since(since) >= pacing.MaxQueueDelay {
+		for _, e := range p.resolved.Load().endpoints {
+			e.pacer.GiveUp()
+		}
+	}
+}
+
 // timeout estimates the clients' own timeout as the mean wait of those that disconnected. It is 0 if none has done so
 // lately.
 func (s *stall) timeout() time.Duration {
@@ -180,7 +191,7 @@ func (a Admission) ClientClosed() (hasGivenUp bool) {
 		w.lease.retry.hasClosed = true
 	}
 	if a.isPaced() {
-		q.stall.noteClientTimeout(since)
+		q.noteGiveUp(since)
 	}
 	return true
 }
