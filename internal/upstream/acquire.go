@@ -109,7 +109,7 @@ func (l *Lease) takeSlot() error {
 		case c.endpoint == nil:
 			l.retryState().err = l.noEndpoint()
 			return l.retry.err
-		case !c.isPinned() && a.awaitsOtherEndpoints(policy):
+		case !c.isPinned() && a.awaitsOtherEndpoints(c.endpoint, policy):
 			return ErrBusy
 		case !c.endpoint.reserve(l):
 			continue

@@ -11,7 +11,7 @@ import (
 
 // A server often listens before it is ready, and only its clients can tell. One rule decides what it gets meanwhile:
 //
-//   - An endpoint that has returned has its full share, but if its first clients fail, new ones avoid it for a multiple of
+//   - An endpoint that has returned gets clients at once, but if the first of them fail, new ones avoid it for a multiple of
 //     the time that this has lasted, until it serves one. A crash loop counts as a long run of failures.
 //   - It takes a long run for a standby or a backup to get those clients, or for LeastConnections to avoid it later on.
 //   - A client that fails at a working endpoint too ends the pause, since that client may be the cause.
@@ -213,8 +213,8 @@ func (e *Endpoint) forgive() {
 }
 
 // awaitsOtherEndpoints reports whether a long-lived client that has waited through an outage of all endpoints should
-// go on waiting, because only some are back. It does not risk the client's deadline.
-func (a Admission) awaitsOtherEndpoints(policy Policy) bool {
+// go on waiting, because picked is back and others that failed with it are not. It does not risk the client's deadline.
+func (a Admission) awaitsOtherEndpoints(picked *Endpoint, policy Policy) bool {
 	l, r := a.lease, a.lease.retry
 	hasWaited := r.wasOnHold() || l.healthyOnly && a.HasWaited()
 	if !hasWaited || l.pool.o.Unpaced || policy == InOrder || policy == Hash || !l.isLongLived() {
@@ -223,6 +223,7 @@ func (a Admission) awaitsOtherEndpoints(policy Policy) bool {
 	isInStorm := monotonic.Now()-l.pool.health.outageEnded.Load() < int64(stormTime)
 	hasTime := max(runclock.Until(r.deadline), runclock.Until(r.holdUntil)) > resolveInterval // the queue's timer fires that often
 	return isInStorm && hasTime && slices.ContainsFunc(l.pool.Endpoints(), func(e *Endpoint) bool {
-		return e.isDown() && e.Backend.weight > 0 && !e.Drained() && !e.isUnused.Load()
+		hadFailedEarlier := picked.downSince.Load()-e.downSince.Load() > int64(restartWindow)
+		return e.isDown() && !hadFailedEarlier && e.Backend.weight > 0 && !e.Drained() && !e.isUnused.Load()
 	})
 }

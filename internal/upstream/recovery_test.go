@@ -550,3 +550,17 @@ func TestWaitingClientsSpreadAfterAnOutageOfAll(t *testing.T) {
 		}
 	}
 }
+
+func TestHeldClientsDoNotWaitForALongDeadBackend(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const outage, patience = 2 * time.Second, 10 * time.Second
+		r := startedRig(t, 2, Options{Policy: LeastConnections, RetryDuration: patience})
+		r.crash(1)
+		pass(time.Hour)
+		r.crash(0)
+		defer time.AfterFunc(outage, func() { r.off[0].Store(false) }).Stop()
+		if waited, err := r.awaitBackend(t.Context(), webSocket, patience); err != nil || waited > outage+fastInterval {
+			t.Errorf("the client has waited %v for an outage of %v: %v", waited, outage, err)
+		}
+	})
+}
