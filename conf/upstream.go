@@ -27,6 +27,7 @@ type Upstream struct {
 	RetryStatus []int `conf:"kz:connect.retry.status"`
 
 	RetryDuration time.Duration `conf:"kz:connect.retry.duration"` // how long a client is held while every backend refuses connections
+	SlowStart     time.Duration `conf:"kz:connect.slow-start"`     // 0: a backend that returns has its full share at once
 
 	RefuseUnhealthy bool `conf:"kz:connect.unhealthy"`
 	Rehome          bool `conf:"kz:connect.rehome"`
@@ -50,6 +51,7 @@ var upstreamRows = []Entry{
 	row("kz:connect.rate", Integer, "0", "Maximum new connections per second and backend (`http.proxy`: requests). 0 is unlimited").reading(countUpTo(1<<31 - 1)),
 	oneOf("kz:connect.pacing", "on", "While the listen queue of a backend drops connections, or its handshakes show an overload, [clients wait for their turn](backend-connections.md#pacing). With `off`, all are connected at once, and no backend is [avoided](backend-selection.md#backends-that-fail-their-clients)",
 		means("on", false), means("off", true)),
+	row("kz:connect.slow-start", Interval, "10 s", "How long a backend that has returned takes to reach its [full share of HTTP requests](backend-selection.md#slow-start). 0 turns the slow start off"),
 	row("kz:connect.handshakes", Integer, "0", "Maximum [unanswered WebSocket handshakes](backend-connections.md#unanswered-handshakes) per backend address and member. With 0, they are limited only in an overload").
 		reading(countUpTo(1<<31 - 1)).on(handshakingBackends),
 	row("kz:connect.retry.status", Name, "", "Statuses after which a WebSocket handshake or an idempotent request [tries another backend](backend-selection.md#backends-that-fail-fast): any of `502 503 504`").

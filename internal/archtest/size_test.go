@@ -44,7 +44,6 @@ var ceilings = map[string]int{
 	"internal/session/websocket.WebSocketSnapshot fields": 27,
 	"internal/upstream.Endpoint methods":                  55,
 	"internal/upstream.Lease methods":                     60,
-	"internal/upstream.Options fields":                    29,
 	"internal/upstream.Pool methods":                      98,
 }
 

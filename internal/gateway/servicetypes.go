@@ -92,7 +92,7 @@ func upstreamOptions(s *service, g *Gateway) upstream.Options {
 		Policy: u.Policy, Sticky: u.Hash, Weights: u.Weights, Maximum: u.Maximum, Rate: u.Rate, Unpaced: u.Unpaced, ActiveChecks: u.HasActiveCheck(),
 		Handshakes: u.Handshakes, RetryStatus: u.RetryStatus, Redials: g.cfg.Gateway.BackendRedials, RetryDuration: u.RetryDuration,
 		ProbeInterval: u.Check.Interval, ProbeTimeout: backends.ProbeTimeout(c), ProbeFailures: u.Check.Failures, ProbePasses: u.Check.Passes,
-		DrainKeepsSessions: u.DrainKeepsSessions, RefuseUnhealthy: u.RefuseUnhealthy, Resolver: g.names, Hosts: hosts,
+		SlowStart: u.SlowStart, DrainKeepsSessions: u.DrainKeepsSessions, RefuseUnhealthy: u.RefuseUnhealthy, Resolver: g.names, Hosts: hosts,
 		Cookie:      stickyCookie(&u.Cookie),
 		ViewOptions: view,
 		Shared: upstream.Shared{

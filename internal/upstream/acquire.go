@@ -111,16 +111,21 @@ func (l *Lease) takeSlot() error {
 			return l.retry.err
 		case !c.isPinned() && a.awaitsOtherEndpoints(c.endpoint, policy):
 			return ErrBusy
-		case !c.endpoint.reserve(l):
+		}
+		e := c.easeIn(l, policy)
+		switch {
+		case !e.reserve(l):
 			continue
 		case c.isPinned(): // a sticky client does not advance the round robin
-			if c.endpoint.Drained() {
-				c.endpoint.pinnedRequests.Add(1)
+			if e.Drained() {
+				e.pinnedRequests.Add(1)
 			}
 		case policy == LeastConnections, policy == RoundRobin:
-			c.endpoint.advanceTurn(&p.round, c.weight)
+			if c.endpoint.advanceTurn(&p.round, c.weight); e != c.endpoint {
+				c.endpoint.rerank()
+			}
 		}
-		l.holdSlot(c.endpoint)
+		l.holdSlot(e)
 		return nil
 	}
 }

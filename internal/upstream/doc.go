@@ -47,6 +47,7 @@
 //	healthstate.go the states of an endpoint, and their transitions
 //	health.go      which endpoints are probed; schedule.go: when; probe.go: how a result is applied
 //	recovery.go    the share of an endpoint that has returned, or whose clients fail
+//	slowstart.go   how that share grows for HTTP requests
 //	hold.go        clients that wait while every endpoint refuses connections
 //	activecheck.go the result of an active check, and how many in a row change a state
 //	resolution.go  which addresses the backends have, and how a client follows one that moves

@@ -19,7 +19,7 @@ type Drain struct {
 type Drains map[netip.AddrPort]Drain
 
 // SetDrains replaces the drains of the backend, and reports whether they have changed. They may name addresses that the
-// backend does not have yet. An endpoint whose drain ends has its full share at once. The caller must not change the map later.
+// backend does not have yet. An endpoint whose drain ends begins a slow start. The caller must not change the map later.
 func (b *Backend) SetDrains(drains Drains) (changed bool) {
 	if maps.Equal(drains, b.currentDrains()) {
 		return false
@@ -27,6 +27,7 @@ func (b *Backend) SetDrains(drains Drains) (changed bool) {
 	for _, e := range b.endpoints() {
 		if e.Drained() && !drains.cover(e.Addr) {
 			e.forgive()
+			e.beginSlowStart()
 		}
 		if names := b.pool.o.Resolver; names != nil && !e.Drained() && drains.cover(e.Addr) {
 			names.Unreachable(e.Addr.Addr()) // force a DNS lookup: a replacement server may be listed soon

@@ -99,6 +99,7 @@ func (h *healthChecker) markUp(e *Endpoint) {
 	if e.state.load().isConfirmed() {
 		e.noteReturn()
 	}
+	e.beginSlowStart()
 	e.apply(recovered)
 	e.suspectedUntil.Store(0)
 	if e.lastConnect.swap(accepted) == unanswered { // count this as a connect, so that older dials do not mark e down again when they time out

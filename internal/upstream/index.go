@@ -196,14 +196,14 @@ func (t *ranking) updateBound(i int) (changed bool) {
 }
 
 // boundOf returns the best load-balancing score that e can have for any client. It ignores the factors that can only
-// make the score worse: the rate limit, connect throttling and failing clients.
+// make the score worse: the rate limit, connect throttling, slow starts and failing clients.
 func (t *ranking) boundOf(e *Endpoint) (score, tieBreak uint64) {
 	b := e.Backend
 	isFull := b.pool.o.Maximum > 0 && e.Leases() >= b.pool.o.Maximum
 	if isFull || b.weight == 0 || e.isDown() || e.untested.Load() || e.Drained() {
 		return unavailable, 0
 	}
-	x, y := e.scores(t.policy, b.weight)
+	x, y := e.scores(t.policy, b.weight, float64(e.turn.Load()))
 	return math.Float64bits(x), math.Float64bits(y)
 }
 

@@ -2,6 +2,7 @@ package upstream
 
 import (
 	"math"
+	"math/rand/v2"
 	"slices"
 )
 
@@ -75,6 +76,7 @@ type picker struct {
 	from   *resolution
 	lease  Lease // a copy, so that the original does not escape to the heap
 	policy Policy
+	isDraw bool // chance takes the place of the round robin; see candidate.easeIn
 
 	best                  candidate
 	considered            int
@@ -220,9 +222,13 @@ func (c *picker) rank(e *Endpoint, isDown bool) candidate {
 	case Hash:
 		r.score = rendezvous(e.id, l.key) / r.weight
 	case RoundRobin, LeastConnections:
-		r.score, r.tieBreak = e.scores(policy, r.weight)
+		weight, turn := r.weight*e.warmthFor(l), float64(e.turn.Load())
+		if c.isDraw {
+			turn = rand.ExpFloat64() / weight
+		}
+		r.score, r.tieBreak = e.scores(policy, weight, turn)
 		if policy == LeastConnections { // clients that pacing has queued for e count as its connections
-			r.score += float64(e.waiters.Load()) / r.weight
+			r.score += float64(e.waiters.Load()) / weight
 		}
 	}
 	return r
@@ -230,12 +236,12 @@ func (c *picker) rank(e *Endpoint, isDown bool) candidate {
 
 // scores returns the load-balancing score of e under policy, and a tie-breaker, before any per-client adjustment. Lower
 // is better.
-func (e *Endpoint) scores(policy Policy, weight float64) (score, tieBreak float64) {
+func (e *Endpoint) scores(policy Policy, weight, turn float64) (score, tieBreak float64) {
 	switch policy {
 	case RoundRobin:
-		return float64(e.turn.Load()), 0
+		return turn, 0
 	case LeastConnections:
-		return float64(e.Leases()) / weight, float64(e.turn.Load())
+		return float64(e.Leases()) / weight, turn
 	default:
 		return 0, 0
 	}

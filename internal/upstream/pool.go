@@ -33,19 +33,10 @@ type Options struct {
 	Redials int
 	// RetryDuration is how long a client waits while every endpoint refuses connections; see hold.go.
 	RetryDuration time.Duration
+	// SlowStart is how long an endpoint that has returned takes to reach its full share of requests; see slowstart.go.
+	SlowStart time.Duration
 
-	ActiveChecks bool // healthy endpoints are probed too, and must respond
-	// ProbeInterval is the time between probes of an endpoint that is up, and caps the backoff. 0 means 5 s, and no
-	// cap.
-	ProbeInterval time.Duration
-	ProbeTimeout  time.Duration // the timeout of one probe; 0 means 10 s
-	// ProbeFailures and ProbePasses are the numbers of consecutive active health checks that mark an endpoint down and
-	// up. 0 means 1.
-	ProbeFailures, ProbePasses int
-	// RefuseUnhealthy keeps clients away from endpoints that fail their active health check, even if no other endpoint
-	// is left.
-	RefuseUnhealthy bool
-	MaxBackoff      time.Duration // the longest time between probes of an endpoint that is down; 0 means 15 s
+	CheckOptions
 	// OnAvailability, if set, is called when the last endpoint has gone down and when the first has come up again. It
 	// is also called at the start if none is up. It runs on the health checker's goroutine.
 	OnAvailability func(up bool)
@@ -60,6 +51,22 @@ type Options struct {
 	// ViewOptions.ViewState, or else new.
 	State       *State
 	ViewOptions // of the service whose own backends these are
+}
+
+// CheckOptions configure the health checks of a [Pool].
+type CheckOptions struct {
+	ActiveChecks bool // healthy endpoints are probed too, and must respond
+	// ProbeInterval is the time between probes of an endpoint that is up, and caps the backoff. 0 means 5 s, and no
+	// cap.
+	ProbeInterval time.Duration
+	ProbeTimeout  time.Duration // the timeout of one probe; 0 means 10 s
+	// ProbeFailures and ProbePasses are the numbers of consecutive active health checks that mark an endpoint down and
+	// up. 0 means 1.
+	ProbeFailures, ProbePasses int
+	// RefuseUnhealthy keeps clients away from endpoints that fail their active health check, even if no other endpoint
+	// is left.
+	RefuseUnhealthy bool
+	MaxBackoff      time.Duration // the longest time between probes of an endpoint that is down; 0 means 15 s
 }
 
 // Shared is what all pools of a gateway know about backend addresses. Each field may be nil.

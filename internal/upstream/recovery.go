@@ -55,6 +55,7 @@ type standing struct {
 	requests, connections streak
 	relapses              atomic.Int32 // the outages in a row that began within stableTime of a return
 	returnedAt            atomic.Int64 // when the endpoint last returned from an outage; 0 if that is forgotten
+	warmingSince          atomic.Int64 // when its slow start began; 0 if there is none
 }
 
 func (s *standing) streakOf(l *Lease) *streak {

@@ -75,6 +75,7 @@ type server struct {
 
 	drained, untested, inRotation bool
 	unchecked                     bool // nothing shows that it works now
+	warming                       bool // it is in a slow start
 }
 
 // whole returns the state of b as a single server, without distinguishing its addresses.
@@ -84,6 +85,7 @@ func (b *BackEnd) whole() server {
 	return server{
 		BackEnd: b, name: b.ListedAs(), health: b.Health(), counted: b.stats(), avoided: avoidance(current...),
 		drained: b.Drained() || !takesClients, untested: b.Untested(), inRotation: b.InRotation(), unchecked: b.Unchecked(),
+		warming: b.IsInSlowStart(netip.AddrPort{}),
 	}
 }
 
@@ -92,6 +94,7 @@ func (b *BackEnd) replica(e *upstream.Endpoint) server {
 	return server{
 		BackEnd: b, name: b.AddressURI(e.Addr) + " of " + b.carrier.Host, health: e.Health(), counted: e.Summary(), avoided: avoidance(e),
 		drained: e.Drained(), untested: e.Untested(), inRotation: e.InRotation(), unchecked: e.Unchecked(),
+		warming: b.IsInSlowStart(e.Addr),
 	}
 }
 
@@ -151,6 +154,8 @@ func (v server) state() (state, reason string) {
 		return "untested", "its first health check has not ended"
 	case v.unchecked: // The state stays "active" for scripts, since the server is in rotation.
 		return "active", uncheckedReason
+	case v.warming:
+		return "active", "slow start: its share of HTTP requests is still growing"
 	}
 	return "active", ""
 }
