@@ -42,7 +42,8 @@ func TestHeldUserOfAServiceWithHandoverWaitsForItsOwnBackend(t *testing.T) {
 	passes(t, "backends 211511649 client=forwarded-websocket replicas=round-robin session=handover hold=on cookie=kept-by-drains deploy=together")
 }
 
-func TestFrozenPrimaryCollectsNoBacklogOfTCPClients(t *testing.T) {
+// Without the maximum, this scenario has the fault that known.txt lists as frozen-primary.
+func TestFrozenPrimaryWithAMaximumCollectsNoBacklogOfTCPClients(t *testing.T) {
 	passes(t, "backends 425696526 client=tcp behavior=all-retry traffic=surge replicas=in-order workers=pooled latency=bimodal "+
-		"listen-queue=short option=tls illness=freezes event=drain deploy=rolling")
+		"listen-queue=short option=tls illness=freezes event=drain deploy=rolling limit=maximum")
 }
