@@ -102,7 +102,9 @@ func (s *streak) pause() time.Duration {
 	return min(pauseFactor*time.Duration(max(s.failedAt.Load()-since, 0)), maxPause)
 }
 
-func (s *streak) isPaused() bool { return monotonic.Now()-s.failedAt.Load() < int64(s.pause()) }
+func (s *streak) isPaused() bool { return s.isPausedAt(monotonic.Now()) }
+
+func (s *streak) isPausedAt(now int64) bool { return now-s.failedAt.Load() < int64(s.pause()) }
 
 func (s *streak) isUnproven() bool { return monotonic.Now() < s.unprovenUntil.Load() }
 
@@ -145,6 +147,9 @@ func (s *streak) fail(l *Lease, c cause) {
 	hasWorked, isStandby := s.since.Load() == 0 && !s.isUnproven(), l.pool.o.Policy == InOrder || l.Backend().weight == 0
 	s.add(c, 1, monotonic.Now())
 	s.detectStorm(l.endpoint)
+	if !hasWorked && !isStandby {
+		return
+	}
 	for _, e := range l.pool.Endpoints() { // a client that fails here too may be the cause of another endpoint's pause
 		switch theirs := s.counterpart(l.endpoint, e); {
 		case theirs == s || theirs.failedAt.Load() == 0:
@@ -168,20 +173,24 @@ func (s *streak) counterpart(e, other *Endpoint) *streak {
 }
 
 // detectStorm begins or prolongs a storm if no other endpoint does better than e. A short run of failures, as one
-// client can provoke, makes a short storm.
+// client can provoke, makes a short storm. The test visits every endpoint, so it is skipped if it could prolong the storm
+// by less than a hundredth.
 func (s *streak) detectStorm(e *Endpoint) {
-	if length := min(s.pause(), stormTime); length > 0 && !s.hasRelief(e, s.isUnproven()) {
-		until := &e.Backend.pool.stormUntil
-		until.Store(max(until.Load(), monotonic.Now()+int64(length)))
+	length, until := int64(min(s.pause(), stormTime)), &e.Backend.pool.stormUntil
+	if end := monotonic.Now() + length; length > 0 && end-until.Load() > length/100 && !s.hasRelief(e, s.isUnproven()) {
+		until.Store(max(until.Load(), end))
 	}
 }
 
 // hasRelief reports whether an endpoint that is in no pause could take the clients of e.
 func (s *streak) hasRelief(e *Endpoint, countsStandbys bool) bool {
-	p := e.Backend.pool.active.Load()
+	p, now := e.Backend.pool.active.Load(), monotonic.Now()
 	return e.hasOther(p.Endpoints(), func(other *Endpoint) bool {
+		if s.counterpart(e, other).isPausedAt(now) {
+			return false
+		}
 		isPeer := p.o.Policy != InOrder && (other.Backend.weight > 0 || e.Backend.weight == 0)
-		return (isPeer || countsStandbys) && takesClients(other) && !s.counterpart(e, other).isPaused()
+		return (isPeer || countsStandbys) && takesClients(other)
 	})
 }
 
