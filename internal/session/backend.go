@@ -40,7 +40,7 @@ type Dialing struct {
 	// Redirected is nil, no redirect is followed.
 	Redirected func(w *Worker, from netip.AddrPort, location string, then func(to DialInfo, d *Dialing))
 	// Withholds reports whether a header of a redirected handshake must not reach this server. It is nil if all may.
-	Withholds func(http1.Field) bool
+	Withholds func(name []byte) bool
 	// CannotDeflate is set once the backend has failed to agree to independently compressed messages; see
 	// [Dialing.PauseDeflate]. OnDeflatePause, if not nil, is then called with the reason.
 	CannotDeflate  atomic.Bool

@@ -63,7 +63,13 @@ type Worker struct {
 
 	Frame        wsproto.Frame // Frame is scratch space for the frame that is being delivered.
 	HasMoreInput bool          // The current read has more bytes after Frame.
-	WebSockets   any           // WebSockets holds the per-loop state of package websocket.
+	packageStates
+}
+
+// packageStates holds the per-loop state of packages that this one cannot import.
+type packageStates struct {
+	WebSockets any // WebSockets belongs to package websocket.
+	Proxies    any // Proxies belongs to package proxy.
 }
 
 // departures is a worker's state for sending its clients elsewhere, as in a drain.

@@ -97,9 +97,9 @@ func (d *Dialer) redirected(from conf.URI, responder netip.AddrPort, location st
 
 // mayBeCredential reports whether a header of a forwarded handshake may carry a secret or an identity. An application
 // can use any name for those, so only the gateway's own protocol and its description of the client are known not to.
-func mayBeCredential(f http1.Field) bool {
-	return !http1.HasPrefix(f.Name, "Kz-") &&
-		!http1.IsOneOf(f.Name, "User-Agent", headers.ForwardedFor, headers.ForwardedHost, headers.ForwardedProto, headers.RealIP)
+func mayBeCredential(name []byte) bool {
+	return !http1.HasPrefix(name, "Kz-") &&
+		!http1.IsOneOf(name, "User-Agent", headers.ForwardedFor, headers.ForwardedHost, headers.ForwardedProto, headers.RealIP)
 }
 
 // socketsAt returns the Unix sockets of the backends of c that have the scheme, the host and the port of u. A relative

@@ -1,9 +1,10 @@
 // Package headers decides which header fields a proxy forwards, and writes the fields that it adds.
 //
 // A [Hop] lists the hop-by-hop fields, and a [Forwarding] writes Forwarded and X-Forwarded-*. Both types have one
-// predefined value per kind of proxy, so the differences are easy to compare. [Hosts] removes the forwarded hosts that
-// a service does not accept. An [Edit] sets and removes the fields that a service has configured, and adds those for
-// the user, the client IP and the path prefix. [CutToken] takes a login token out of a list of subprotocols.
+// predefined value per kind of proxy, so the differences are easy to compare. A [Selection] chooses and writes the
+// client's own fields. [Hosts] removes the forwarded hosts that a service does not accept. An [Edit] sets and removes the
+// fields that a service has configured, and adds those for the user, the client IP and the path prefix. [CutToken] takes
+// a login token out of a list of subprotocols.
 package headers
 
 import (
@@ -99,6 +100,14 @@ func (e *Edit) Added(l Login) []http1.Field {
 		fields = e.appendClaims(fields, l.Claims)
 	}
 	return fields
+}
+
+// AppendAdded appends the lines of [Edit.Added] to a request head.
+func (e *Edit) AppendAdded(dst []byte, l Login) []byte {
+	for _, f := range e.Added(l) {
+		dst = AppendLine(dst, f.Name, f.Value)
+	}
+	return dst
 }
 
 // Apply returns fields with all the changes of e. It may overwrite fields.

@@ -49,6 +49,15 @@ func newHop(h Hop) *Hop {
 // Names lists the fields that are dropped even if Connection does not name them. The caller must not modify the list.
 func (h *Hop) Names() []string { return h.hopByHop }
 
+// Listed returns options, the result of [http1.ConnectionOptions], for [Hop.Ends]. It returns nil for what browsers send
+// in a WebSocket handshake, which names only fields that every Hop drops anyway.
+func Listed(options []byte) []byte {
+	if http1.EqualFold(options, "Upgrade") || http1.EqualFold(options, "keep-alive, Upgrade") {
+		return nil
+	}
+	return options
+}
+
 // credentials are the fields by which a backend decides whether to admit a client.
 var credentials = []string{"Cookie", "Authorization", "Origin"}
 

@@ -1,7 +1,5 @@
 package headers
 
-import "strings"
-
 // A NameFilter rules out most field names that are not [Alike] one of a set, by their length and first character. The
 // zero value is the empty set.
 type NameFilter [32]uint64 // indexed by name length, capped at 31; one bit per first character
@@ -15,13 +13,19 @@ func (f *NameFilter) Add(names ...string) {
 	}
 }
 
+// AddPrefixes adds all names that begin with one of prefixes.
+func (f *NameFilter) AddPrefixes(prefixes ...string) {
+	for _, prefix := range prefixes {
+		for n := min(len(prefix), len(f)-1); n < len(f); n++ {
+			f[n] |= 1 << (cgiByte[prefix[0]] % 64)
+		}
+	}
+}
+
 // AddForwarding adds the names for which [ResemblesForwarding] holds.
 func (f *NameFilter) AddForwarding() {
 	f.Add(Forwarded)
-	longest := forwardedPrefix + strings.Repeat("-", len(f))
-	for n := len(forwardedPrefix); n < len(f); n++ {
-		f.Add(longest[:n])
-	}
+	f.AddPrefixes(forwardedPrefix)
 }
 
 // MayHave reports false only if name is not in the set.

@@ -10,6 +10,9 @@ import (
 // RelayedClient is the field in which a member that relays a request identifies the client to the other member.
 const RelayedClient = "Kz-Relayed-Client"
 
+// Resume is the field in which a backend gives the gateway a token for the client's next backend. No client may send it.
+const Resume = "Kz-Resume"
+
 // A Source is where a request comes from, for the fields [Edit].ClientIP and [Edit].Prefix.
 type Source struct {
 	Addr   netip.Addr // the client's address; unspecified for a pipe:// client

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"strconv"
 
+	"github.com/kzfast/kzfast/internal/httpproto/headers"
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/session/loophttp"
@@ -92,7 +93,7 @@ func (c *connection) replaceChunksByLength() {
 	}
 	err := c.rewriteHead(func(r *http1.Request) []byte {
 		head := appendHead(nil, r, string(r.Target), "", func(name []byte) bool { return http1.IsOneOf(name, "Transfer-Encoding", "Trailer") })
-		head = appendField(bytes.TrimSuffix(head, []byte("\r\n")), "Content-Length", strconv.FormatInt(b.Length, 10))
+		head = headers.AppendLine(bytes.TrimSuffix(head, []byte("\r\n")), "Content-Length", strconv.FormatInt(b.Length, 10))
 		return append(head, "\r\n"...)
 	})
 	if err == nil { // After an error the head is unchanged, so the body stays chunked.

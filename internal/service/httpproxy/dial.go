@@ -7,6 +7,7 @@ import (
 	"net/netip"
 	"time"
 
+	"github.com/kzfast/kzfast/internal/httpproto/headers"
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/session/loophttp"
@@ -214,9 +215,9 @@ func appendHead(dst []byte, r *http1.Request, target, host string, hidden func(n
 	for _, f := range r.Headers() {
 		switch {
 		case host != "" && http1.EqualFold(f.Name, "Host"):
-			dst = appendField(dst, f.Name, host)
+			dst = headers.AppendLine(dst, f.Name, host)
 		case hidden == nil || !hidden(f.Name):
-			dst = appendField(dst, f.Name, f.Value)
+			dst = headers.AppendLine(dst, f.Name, f.Value)
 		}
 	}
 	return append(dst, "\r\n"...)

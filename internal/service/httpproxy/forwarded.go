@@ -1,6 +1,8 @@
 package httpproxy
 
 import (
+	"slices"
+
 	"github.com/kzfast/kzfast/internal/httpproto/headers"
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/session"
@@ -27,9 +29,13 @@ func (s *acceptHandler) checksHosts(r *http1.Request) bool {
 	return !o.Hosts.Any && (o.Forwarded == mode.Inject || o.BehindProxies || s.relayed(r))
 }
 
-// receivedFields returns the header fields of r, without any forwarded hosts that the service does not allow.
+// receivedFields returns the header fields of r, without any forwarded hosts that the service does not allow, and
+// without the X-Forwarded-For of a member that has relayed r, which only repeats Options.Relayed.
 func (s *acceptHandler) receivedFields(r *session.Request) []http1.Field {
 	fields := r.Head.Headers()
+	if s.relayed(r.Head) {
+		fields = slices.DeleteFunc(slices.Clone(fields), func(f http1.Field) bool { return http1.EqualFold(f.Name, headers.ForwardedFor) })
+	}
 	if !s.checksHosts(r.Head) {
 		return fields
 	}

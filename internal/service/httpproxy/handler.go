@@ -22,6 +22,7 @@ import (
 	"log/slog"
 	"net/netip"
 	"net/url"
+	"sync/atomic"
 	"time"
 	"uuid"
 
@@ -52,7 +53,7 @@ type Options struct {
 	// PublicHost forwards the client's Host header. Otherwise the Host header names the backend, as in its Connect URL.
 	PublicHost bool
 	Forwarded  mode.Forwarded
-	// DescribesWebSockets makes [Handler.RequestFields] use the mode Inject in place of Forwarded.
+	// DescribesWebSockets makes [Handler.AppendHandshakeLines] use the mode Inject in place of Forwarded.
 	DescribesWebSockets bool
 	// OmitsForwarded makes the mode Inject write only the X-Forwarded-* headers, and remove a received Forwarded
 	// header.
@@ -146,13 +147,15 @@ type Handler struct {
 	o          Options
 	via        string
 	injected   *headers.Forwarding   // injected has the headers that use-forwarded inject adds, minus those that Options.Request overrides.
-	special    headers.NameFilter    // special matches the request headers that need processing; see specialNames.
+	selection  *headers.Selection    // selection chooses the client's headers that backends get.
 	pools      []*idlePool           // pools is indexed by event loop; see poolOf.
 	idleBudget *transport.IdleBudget // idleBudget enforces Options.KeepAliveConnections. It is nil if that is 0.
 	backends   []backend             // backends is indexed like Options.Targets.
 	accepts    []*acceptHandler      // There is one for each accept URI.
 	upstreams  *upstream.View
 	logs       throttle.Throttle
+
+	handshakeSelection atomic.Pointer[headers.Selection] // handshakeSelection is built by the first call of AppendHandshakeLines.
 }
 
 // New returns a reverse proxy with the options o.
@@ -162,7 +165,8 @@ func New(o Options) *Handler {
 	}
 	o.BufferUsage = cmp.Or(o.BufferUsage, new(BufferUsage))
 	// The UUID distinguishes this handler from others in Via headers.
-	h := &Handler{o: o, via: cmp.Or(o.Name, "kzfast") + "-" + uuid.NewV4().String(), special: specialNames(&o)}
+	h := &Handler{o: o, via: cmp.Or(o.Name, "kzfast") + "-" + uuid.NewV4().String()}
+	h.selection = newSelection(&h.o, o.Forwarded, o.Request)
 	h.injected = headers.InjectedBy(o.OmitsForwarded).Without(o.Request)
 	h.addBackends(&o)
 	h.pools, h.idleBudget = make([]*idlePool, max(o.Loops, 1)), newServiceBudget(&h.o)

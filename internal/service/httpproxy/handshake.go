@@ -2,6 +2,7 @@ package httpproxy
 
 import (
 	"bytes"
+	"slices"
 
 	"github.com/kzfast/kzfast/internal/httpproto/headers"
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
@@ -13,29 +14,44 @@ import (
 // With kz:client.grace or kz:handover, package proxy serves WebSockets on behalf of a Handler. This file applies the
 // handler's header rules to their handshakes.
 
-// RequestFields returns the header fields to forward for the WebSocket handshake r, with use-forwarded applied and Via
-// added. The fields may alias r.
-func (h *Handler) RequestFields(r *session.Request) (fields []http1.Field) {
-	s, forwarded := h.acceptHandlerOf(r), h.o.Forwarded
-	if h.o.DescribesWebSockets {
-		forwarded = mode.Inject
+// AppendHandshakeLines appends the header lines to forward for the WebSocket handshake r, with use-forwarded applied and
+// Via added. It omits those that package proxy generates for each handshake.
+func (h *Handler) AppendHandshakeLines(dst []byte, r *session.Request) []byte {
+	s := h.acceptHandlerOf(r)
+	received := s.receivedFields(r)
+	if h.handshakeSelection.Load() == nil {
+		h.handshakeSelection.Store(newHandshakeSelection(&h.o))
 	}
-	received, relayed, listed := s.receivedFields(r), s.relayed(r.Head), http1.ConnectionOptions(r.Fields)
-	for _, f := range received {
-		isFromMember := headers.Alike(f.Name, h.o.Relayed) || relayed && http1.EqualFold(f.Name, headers.ForwardedFor)
-		if forwards(forwarded, f.Name) && !isFromMember && !headers.RequestHop.Ends(f.Name, listed) {
-			fields = append(fields, f)
-		}
-	}
-	if forwarded == mode.Inject {
-		fields = headers.InjectedBy(h.o.OmitsForwarded).AppendFields(fields, &headers.Client{
-			Addr: r.Client.RemoteAddr().Addr(), Local: r.Client.LocalAddr().Addr(), Host: r.Host, Secure: r.Secure, Relayed: relayed, Received: received,
+	dst = h.handshakeSelection.Load().AppendLines(dst, received)
+	if h.o.handshakeForwarded() == mode.Inject {
+		dst = headers.InjectedBy(h.o.OmitsForwarded).AppendLines(dst, &headers.Client{
+			Addr: r.Client.RemoteAddr().Addr(), Local: r.Client.LocalAddr().Addr(), Host: r.Host, Secure: r.Secure, Relayed: s.relayed(r.Head), Received: received,
 		})
 	}
-	if !h.o.NoVia {
-		fields = append(fields, http1.Field{Name: []byte("Via"), Value: []byte("1.1 " + h.via)})
+	return h.appendVia(dst)
+}
+
+// handshakeForwarded returns the value of use-forwarded for [Handler.AppendHandshakeLines].
+func (o *Options) handshakeForwarded() mode.Forwarded {
+	if o.DescribesWebSockets {
+		return mode.Inject
 	}
-	return fields
+	return o.Forwarded
+}
+
+// newHandshakeSelection returns the choice of headers for [Handler.AppendHandshakeLines]. Package proxy applies
+// Options.Request itself, each time that it dials.
+func newHandshakeSelection(o *Options) *headers.Selection {
+	s := newSelection(o, o.handshakeForwarded(), nil)
+	prefixes, names := []string{"Sec-WebSocket-", "Kz-"}, append([]string{"Host", "Expect"}, headers.HandshakeHop.Names()...)
+	withholds := s.Withholds
+	s.Withholds = func(name []byte) bool {
+		hasPrefix := func(prefix string) bool { return http1.HasPrefix(name, prefix) }
+		return withholds(name) || slices.ContainsFunc(prefixes, hasPrefix) || http1.IsOneOf(name, names...) || headers.Alike(name, headers.Resume)
+	}
+	s.Special.AddPrefixes(prefixes...)
+	s.Special.Add(names...)
+	return s
 }
 
 // ResponseRewriter returns a function that rewrites Location and cookies in the response to the handshake r, and pins a

@@ -7,12 +7,12 @@ import (
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 )
 
-// appendAdded appends the header lines that Options.Request adds, with login supplying the user and roles.
-func (h *Handler) appendAdded(dst []byte, login headers.Login) []byte {
-	for _, f := range h.o.Request.Added(login) {
-		dst = appendField(dst, f.Name, f.Value)
+// appendVia appends the header line by which the handler recognizes a request that has looped.
+func (h *Handler) appendVia(dst []byte) []byte {
+	if h.o.NoVia {
+		return dst
 	}
-	return dst
+	return append(append(append(dst, "Via: 1.1 "...), h.via...), "\r\n"...)
 }
 
 // appendSource appends the header lines that carry the client's IP address and the stripped path prefix.
@@ -27,11 +27,11 @@ func (c *connection) replacePrefixHeader(head []byte, r *http1.Request) []byte {
 	if name == "" || string(written) == prefix {
 		return head
 	}
-	head = bytes.Replace(head, appendField([]byte("\r\n"), name, written), []byte("\r\n"), 1)
+	head = bytes.Replace(head, headers.AppendLine([]byte("\r\n"), name, written), []byte("\r\n"), 1)
 	if prefix == "" {
 		return head
 	}
-	return append(appendField(bytes.TrimSuffix(head, []byte("\r\n")), name, prefix), "\r\n"...)
+	return append(headers.AppendLine(bytes.TrimSuffix(head, []byte("\r\n")), name, prefix), "\r\n"...)
 }
 
 // protocolsWithoutToken returns the subprotocols to offer to the backend, and whether the client's list also held a

@@ -37,7 +37,7 @@ func (c *connection) followLease() error {
 			host = string(c.host)
 		}
 		head := appendHead(nil, r, string(r.Target), host, func(name []byte) bool { return from.o.Request.Drops(name) || to.o.Request.Drops(name) })
-		head = to.appendAdded(bytes.TrimSuffix(head, []byte("\r\n")), c.req.login)
+		head = to.o.Request.AppendAdded(bytes.TrimSuffix(head, []byte("\r\n")), c.req.login)
 		return append(c.appendSource(head), "\r\n"...)
 	})
 }

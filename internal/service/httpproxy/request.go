@@ -62,21 +62,20 @@ func (s *acceptHandler) appendRequest(dst []byte, c *connection, r *http1.Reques
 	if !a.http10 && http1.ListHas(listed, "upgrade") {
 		a.upgrade = offeredProtocols(r)
 	}
+	listed = headers.Listed(listed)
 	public, secure := req.Host, req.Secure
 	if h.o.PublicHost || h.o.Forwarded == mode.Inject {
 		c.public = append(c.public, public...)
 	}
-	named, trailers, relayed := false, false, s.relayed(r)
+	named, trailers := false, false
 	protocols, hasToken := s.protocolsWithoutToken(r)
 	a.hasToken = hasToken
 	upgrade, key, keys := a.upgrade, []byte(nil), 0
 	fields := s.receivedFields(req)
 	var chains []http1.Field // chains is set if trusted proxies have added forwarding headers, which are then extended.
 	for rest := fields; len(rest) > 0; rest = rest[1:] {
-		if len(listed) == 0 {
-			if dst, rest = h.appendOrdinary(dst, rest); len(rest) == 0 {
-				break
-			}
+		if dst, rest = h.selection.AppendOrdinary(dst, rest, listed); len(rest) == 0 {
+			break
 		}
 		name, value := rest[0].Name, rest[0].Value
 		if headers.IsForwarding(name) {
@@ -95,19 +94,13 @@ func (s *acceptHandler) appendRequest(dst []byte, c *connection, r *http1.Reques
 					value = b.authority
 				}
 			}
-		case len("Cookie"):
-			if h.o.Hidden != nil && http1.EqualFold(name, "Cookie") {
-				if value = http1.WithoutCookies(value, h.o.Hidden); len(value) == 0 {
-					continue
-				}
-			}
 		case len("Upgrade"):
 			if upgrade != "" && http1.EqualFold(name, "Upgrade") {
-				dst, upgrade = appendField(dst, name, upgrade), "" // The first Upgrade line gets the whole list.
+				dst, upgrade = headers.AppendLine(dst, name, upgrade), "" // The first Upgrade line gets the whole list.
 			}
 		case len("Connection"):
 			if a.upgrade != "" && http1.EqualFold(name, "Connection") {
-				dst = appendField(dst, name, "Upgrade")
+				dst = headers.AppendLine(dst, name, "Upgrade")
 			}
 		case len("Sec-WebSocket-Key"):
 			if a.upgrade != "" && http1.EqualFold(name, "Sec-WebSocket-Key") {
@@ -121,9 +114,7 @@ func (s *acceptHandler) appendRequest(dst []byte, c *connection, r *http1.Reques
 				}
 			}
 		}
-		if s.isForwarded(name, listed) && (!relayed || !http1.EqualFold(name, headers.ForwardedFor)) {
-			dst = appendField(dst, name, h.o.Upstream.Sticky.ForBackend(http1.Field{Name: name, Value: value}))
-		}
+		dst = h.selection.AppendField(dst, http1.Field{Name: name, Value: value}, listed)
 	}
 	if keys == 1 {
 		a.key = string(key)
@@ -131,9 +122,9 @@ func (s *acceptHandler) appendRequest(dst []byte, c *connection, r *http1.Reques
 	switch {
 	case named:
 	case h.o.PublicHost && !b.OwnHost && len(r.Authority) > 0: // The host comes from an absolute-form target, which has been validated.
-		dst = appendField(dst, "Host", public)
+		dst = headers.AppendLine(dst, "Host", public)
 	default:
-		dst = appendField(dst, "Host", b.Connect.Host)
+		dst = headers.AppendLine(dst, "Host", b.Connect.Host)
 	}
 	a.grpc = (trailers || b.isGRPC) && isGRPC(r)
 	if trailers {
@@ -141,64 +132,34 @@ func (s *acceptHandler) appendRequest(dst []byte, c *connection, r *http1.Reques
 	}
 	if h.o.Forwarded == mode.Inject {
 		dst = h.injected.AppendLines(dst, &headers.Client{
-			Addr: v.RemoteAddr().Addr(), Local: v.LocalAddr().Addr(), Host: public, Secure: secure, Relayed: relayed, Received: chains,
+			Addr: v.RemoteAddr().Addr(), Local: v.LocalAddr().Addr(), Host: public, Secure: secure, Relayed: s.relayed(r), Received: chains,
 		})
 	}
 	if h.o.Request.NeedsLogin() || !c.connected || b.isGRPC {
 		a.login = headers.LoginOf(req.Principal, req.Roles, req.TokenClaims)
 	}
-	dst = h.appendAdded(dst, a.login)
+	dst = h.o.Request.AppendAdded(dst, a.login)
 	if h.o.Request.NeedsSource() {
 		dst = c.appendSource(dst)
 	}
-	if !h.o.NoVia {
-		dst = append(append(append(dst, "Via: 1.1 "...), h.via...), "\r\n"...)
-	}
+	dst = h.appendVia(dst)
 	if a.upgrade == "" && h.o.NoKeepAlive {
 		dst = append(dst, "Connection: close\r\n"...)
 	}
 	return append(dst, '\r', '\n')
 }
 
-// specialNames returns a filter for the headers that appendRequest may change, drop or inspect. All others are
-// forwarded unchanged, unless Connection names them.
-func specialNames(o *Options) (f headers.NameFilter) {
-	f.Add("TE", "Host", "Cookie", "Sec-WebSocket-Key", headers.Protocol, o.Relayed, o.Upstream.Sticky.SessionHeader)
-	f.Add(headers.RequestHop.Names()...)
-	f.Add(o.Request.Reserved()...)
-	f.AddForwarding()
-	return f
-}
-
-// appendOrdinary appends fields up to the first one that may be special, and returns the rest. Inlined, its loop would
-// save and restore the many variables of its caller for each field.
-//
-//go:noinline
-func (h *Handler) appendOrdinary(dst []byte, fields []http1.Field) (_ []byte, rest []http1.Field) {
-	for i := range fields {
-		f := &fields[i]
-		if h.special.MayHave(f.Name) {
-			return dst, fields[i:]
-		}
-		dst = appendField(dst, f.Name, f.Value)
+// newSelection returns the choice of headers for a backend, given the value of use-forwarded and the header rules. Its
+// special names include those that appendRequest changes or inspects.
+func newSelection(o *Options, forwarded mode.Forwarded, edit *headers.Edit) *headers.Selection {
+	s := headers.Selection{Hop: headers.RequestHop, Hidden: o.Hidden, Rewrite: o.Upstream.Sticky.ForBackend}
+	s.Withholds = func(name []byte) bool {
+		return !forwards(forwarded, name) || edit.Drops(name) || o.Relayed != "" && headers.Alike(name, o.Relayed)
 	}
-	return dst, nil
-}
-
-func appendField[N, V string | []byte](dst []byte, name N, value V) []byte {
-	dst = append(append(dst, name...), ':', ' ')
-	return append(append(dst, value...), '\r', '\n')
-}
-
-// isForwarded reports whether the client's header with this name is forwarded to the backend. listed has the names in
-// the Connection header.
-func (s *acceptHandler) isForwarded(name, listed []byte) bool {
-	o := &s.h.o
-	switch {
-	case headers.RequestHop.Ends(name, listed), !forwards(o.Forwarded, name), o.Request.Drops(name):
-		return false
-	}
-	return o.Relayed == "" || !headers.Alike(name, o.Relayed)
+	s.Special.Add("TE", "Host", "Sec-WebSocket-Key", headers.Protocol, o.Relayed, o.Upstream.Sticky.SessionHeader)
+	s.Special.Add(edit.Reserved()...)
+	s.Special.AddForwarding()
+	return headers.NewSelection(s)
 }
 
 // relayed reports whether another member has relayed the request.

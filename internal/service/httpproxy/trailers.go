@@ -77,7 +77,7 @@ func (t *trailers) isForwarded(name []byte) bool {
 	isReserved := slices.ContainsFunc(t.s.h.o.Reserved, func(reserved string) bool { return headers.Alike(name, reserved) })
 	isReserved = isReserved || slices.ContainsFunc(t.owners, func(o *session.Route) bool { return o.Options.Reserves != nil && o.Options.Reserves(name) })
 	isReserved = isReserved || t.s.h.o.Forwarded != mode.Ignore && headers.DescribesClient(name)
-	return !isReserved && t.s.isForwarded(name, nil) && !headers.MayNameHost(name) && !http1.IsOneOf(name, "Host", "Content-Length", "Transfer-Encoding")
+	return !isReserved && t.s.h.selection.Forwards(name, nil) && !headers.MayNameHost(name) && !http1.IsOneOf(name, "Host", "Content-Length", "Transfer-Encoding")
 }
 
 // onBodyError aborts a response whose chunked body cannot be parsed. That counts against the backend's health, unless

@@ -10,6 +10,8 @@ import (
 	"github.com/kzfast/kzfast/internal/httpproto/headers"
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/session/websocket"
+	"github.com/kzfast/kzfast/internal/upstream"
 	"github.com/kzfast/kzfast/wsproto"
 )
 
@@ -38,94 +40,78 @@ type Forwarding struct {
 type clientRequest struct {
 	host           string // host is the Host header to send, or "" for the backend's own name.
 	subpath, query string
-	fields         []http1.Field  // fields is nil if the client's request is not forwarded.
+	lines          []byte         // lines are the header lines, before [Options.Request] edits them. They are nil if the request is not forwarded.
 	login          *headers.Login // login is nil unless the backend is told who has logged in.
 	addr           netip.Addr     // addr is the client's address. It is zero after an upgrade from a release that did not save it.
 	accept         string         // accept is the path of the accept URI that the client has used.
 	id             *http1.Field   // id is the header with the request ID, or nil.
 }
 
-// clientRequestOf copies the parts of r that go into handshakes with backends, such as the path, headers and user. It
-// returns nil if the configuration forwards none of them.
-func (s *Service) clientRequestOf(client netip.AddrPort, r *session.Request) (q *clientRequest) {
-	if r.Fields != nil && s.o.Forwarding.Client {
-		q = s.o.Forwarding.requestOf(r)
-		if s.o.HTTPProxy != nil {
-			q.fields = s.httpProxyFields(r)
-		} else {
-			q.fields = s.o.Forwarding.fieldsOf(r)
-		}
-		for i, f := range q.fields {
-			q.fields[i].Value = s.o.Upstream.Sticky.ForBackend(f)
-		}
-	}
-	edit := s.o.Request
-	needsLogin := r.Principal != "" && edit.NeedsLogin()
-	hasID := r.ID != "" && s.o.Forwarding.RequestIDHeader != ""
+// clone returns a copy of q that outlives the handshake. q may be nil.
+func (q *clientRequest) clone() *clientRequest {
 	if q == nil {
-		if !needsLogin && !edit.NeedsSource() && !hasID {
-			return nil
-		}
-		q = new(clientRequest)
+		return nil
 	}
-	q.addr, q.accept = client.Addr(), r.Accept
-	if hasID {
-		q.id = &http1.Field{Name: []byte(s.o.Forwarding.RequestIDHeader), Value: []byte(r.ID)}
-	}
-	if needsLogin {
-		login := headers.LoginOf(r.Principal, r.Roles, r.TokenClaims)
-		q.login = &login
-	}
-	return q
+	c := *q
+	c.lines = bytes.Clone(q.lines)
+	return &c
 }
 
-// requestOf copies the host, path and query of the request r of a client.
-func (f *Forwarding) requestOf(r *session.Request) *clientRequest {
-	q := &clientRequest{subpath: string(r.Subpath), query: f.stripGatewayParams(r.Query)}
-	if f.PublicHost {
-		q.host = string(r.Host)
-	}
-	return q
+// tellsBackendOf reports whether any part of r goes into handshakes with backends, such as its path, headers or user.
+func (s *Service) tellsBackendOf(r *session.Request) bool {
+	return r.Fields != nil && s.o.Forwarding.Client || s.o.Request.NeedsSource() || s.forwardsLogin(r) || s.forwardsID(r)
 }
 
-// fieldsOf copies the fields of r that are for the backend, and adds the forwarding headers.
-func (f *Forwarding) fieldsOf(r *session.Request) (fields []http1.Field) {
-	add := func(name string, value []byte) {
-		fields = append(fields, http1.Field{Name: []byte(name), Value: value})
-	}
-	listed := http1.ConnectionOptions(r.Fields)
-	hasOrigin := false
-	for _, field := range r.Fields {
-		switch {
-		case http1.EqualFold(field.Name, "Cookie"):
-			if f.Hidden != nil {
-				field.Value = http1.WithoutCookies(field.Value, f.Hidden)
-			}
-			if len(field.Value) == 0 {
-				continue
-			}
-		case http1.EqualFold(field.Name, "Origin"):
-			hasOrigin = true
-		}
-		if !f.isGatewayField(field.Name) && !headers.HandshakeHop.Ends(field.Name, listed) && !headers.InHandshake.Replaces(field.Name) {
-			add(string(field.Name), bytes.Clone(field.Value))
+func (s *Service) forwardsLogin(r *session.Request) bool {
+	return r.Principal != "" && s.o.Request.NeedsLogin()
+}
+
+func (s *Service) forwardsID(r *session.Request) bool {
+	return r.ID != "" && s.o.Forwarding.RequestIDHeader != ""
+}
+
+// describeRequest copies into q, which has its header lines already, the other parts of r that backends get.
+func (s *Service) describeRequest(q *clientRequest, client netip.Addr, r *session.Request) {
+	f := &s.o.Forwarding
+	q.addr, q.accept = client, r.Accept
+	if q.lines != nil {
+		q.subpath, q.query = string(r.Subpath), f.stripGatewayParams(r.Query)
+		if f.PublicHost {
+			q.host = string(r.Host)
 		}
 	}
-	if !hasOrigin && len(r.Origin) > 0 && !r.IsOriginClaimed { // The client has named its origin by other means than the Origin header.
-		add("Origin", bytes.Clone(r.Origin))
+	if s.forwardsID(r) {
+		q.id = &http1.Field{Name: []byte(f.RequestIDHeader), Value: []byte(r.ID)}
 	}
-	if f.NoOrigin {
-		isUnchecked := f.IsUnchecked(r)
-		fields = slices.DeleteFunc(fields, func(field http1.Field) bool {
-			return http1.EqualFold(field.Name, "Origin") || isUnchecked && headers.IsCredential(string(field.Name))
-		})
+	if s.forwardsLogin(r) {
+		q.login = new(headers.LoginOf(r.Principal, r.Roles, r.TokenClaims))
 	}
-	return headers.InHandshake.AppendFields(fields, f.describe(r))
+}
+
+// appendLines appends the header lines of r that are for the backend, and the forwarding headers.
+func (s *Service) appendLines(dst []byte, client netip.Addr, r *session.Request) []byte {
+	if s.o.HTTPProxy != nil {
+		return s.o.HTTPProxy.AppendHandshakeLines(dst, r)
+	}
+	f := &s.o.Forwarding
+	if s.selection.Load() == nil {
+		s.selection.Store(f.selection(&s.o.Upstream.Sticky))
+	}
+	dst = s.selection.Load().AppendLines(dst, r.Fields)
+	switch _, hasOrigin := http1.Find(r.Fields, "Origin"); {
+	case f.NoOrigin:
+		if f.IsUnchecked(r) {
+			dst = headers.AppendExcept(dst[:0], dst, func(name []byte) bool { return headers.IsCredential(string(name)) })
+		}
+	case !hasOrigin && len(r.Origin) > 0 && !r.IsOriginClaimed: // The client has named its origin by other means than the Origin header.
+		dst = http1.AppendField(dst, "Origin", r.Origin)
+	}
+	return headers.InHandshake.AppendLines(dst, new(f.describe(client, r)))
 }
 
 // describe returns what the forwarding headers say about the client of r.
-func (f *Forwarding) describe(r *session.Request) *headers.Client {
-	c := &headers.Client{Addr: r.Client.RemoteAddr().Addr(), Host: r.Host, Secure: r.Secure, Received: r.Fields}
+func (f *Forwarding) describe(client netip.Addr, r *session.Request) headers.Client {
+	c := headers.Client{Addr: client, Host: r.Host, Secure: r.Secure, Received: r.Fields}
 	if !f.KeepsForwarded {
 		return c
 	}
@@ -142,18 +128,27 @@ func (f *Forwarding) describe(r *session.Request) *headers.Client {
 	return c
 }
 
-// isGatewayField reports whether a request header is withheld from the backend because it belongs to the handshake, to
-// a body or to the gateway's own protocols. Names with an underscore are withheld too, since CGI and WSGI confuse "_"
-// with "-".
-func (f *Forwarding) isGatewayField(name []byte) bool {
-	for _, prefix := range [...]string{"Sec-WebSocket-", "X-WebSocket-", "Kz-", "Proxy-Connection"} {
-		if http1.HasPrefix(name, prefix) {
-			return true
-		}
+// selection returns the choice of headers for a backend. It withholds those that belong to the handshake, to a body or
+// to the gateway's own protocols, and those that the gateway replaces.
+func (f *Forwarding) selection(sticky *upstream.Sticky) *headers.Selection {
+	prefixes := []string{"Sec-WebSocket-", "X-WebSocket-", "Kz-", "Proxy-Connection"}
+	names := []string{"Host", "Content-Type", "Expect", "X-Accept-Commands", "X-Sequence-No", "X-Next-Protocol"}
+	if !f.NoConventions {
+		prefixes = append(prefixes, "X-Origin")
 	}
-	isKaazingOrigin := !f.NoConventions && http1.HasPrefix(name, "X-Origin")
-	return bytes.IndexByte(name, '_') >= 0 || isKaazingOrigin ||
-		http1.IsOneOf(name, "Host", "Content-Type", "Expect", "X-Accept-Commands", "X-Sequence-No", "X-Next-Protocol")
+	if f.NoOrigin {
+		names = append(names, "Origin")
+	}
+	s := headers.Selection{Hop: headers.HandshakeHop, NoUnderscores: true, Hidden: f.Hidden, Rewrite: sticky.ForBackend}
+	s.Withholds = func(name []byte) bool {
+		hasPrefix := func(prefix string) bool { return http1.HasPrefix(name, prefix) }
+		return slices.ContainsFunc(prefixes, hasPrefix) || http1.IsOneOf(name, names...) || headers.InHandshake.Replaces(name)
+	}
+	s.Special.AddPrefixes(prefixes...)
+	s.Special.Add(names...)
+	s.Special.Add(sticky.SessionHeader)
+	s.Special.AddForwarding()
+	return headers.NewSelection(s)
 }
 
 // stripGatewayParams returns query without the parameters that are meant for the gateway itself (protocol.md §0).
@@ -176,37 +171,41 @@ func (f *Forwarding) stripGatewayParams(query []byte) string {
 // with NoConventions.
 var ownParams = []string{".kl", ".kh", ".kmove", ".kback", ".kpos", ".kresume"}
 
-// ownFields are the header fields of a handshake that does not forward the client's request.
-var ownFields = []http1.Field{{Name: []byte("User-Agent"), Value: []byte(http1.Agent)}}
+// ownLines are the header lines of a handshake that does not forward the client's request.
+var ownLines = []byte(websocket.AgentLine)
 
-// applyTo copies the client's host, path and headers from q, which may be nil, into the backend handshake h. d has the
-// defaults. The header rules in edit are applied anew each time, so that rules changed by a reload hold when the client
-// moves to another backend.
+// noRequest stands for a request of which nothing is forwarded.
+var noRequest clientRequest
+
+// applyTo copies the client's host and path from q, which may be nil, into the backend handshake h, and appends its
+// headers to h.Lines. d has the defaults. The header rules in edit are applied anew each time, so that rules changed by a
+// reload hold when the client moves to another backend.
 func (q *clientRequest) applyTo(h *wsproto.Handshake, d *session.Dialing, edit *headers.Edit) {
-	h.Headers = ownFields
-	if q != nil && q.fields != nil {
-		h.Host, h.Target, h.Headers = d.Host, q.target(d.Target), q.fields
+	hasSource := q != nil && edit.NeedsSource()
+	q = cmp.Or(q, &noRequest)
+	lines := ownLines
+	if q.lines != nil {
+		h.Host, h.Target, lines = d.Host, q.target(d.Target), q.lines
 		if q.host != "" && !d.OwnHost {
 			h.Host = q.host
 		}
 	}
-	if q != nil && q.id != nil { // Replace any request ID that an emulated client has sent in its enveloped request.
-		others := slices.DeleteFunc(slices.Clone(h.Headers), func(f http1.Field) bool { return headers.Alike(f.Name, q.id.Name) })
-		h.Headers = append(others, *q.id)
-	}
-	if edit == nil {
-		return
+	// An emulated client may have sent a request ID of its own in its enveloped request.
+	h.Lines = headers.AppendExcept(h.Lines, lines, func(name []byte) bool {
+		return edit.Drops(name) || q.id != nil && headers.Alike(name, q.id.Name)
+	})
+	if q.id != nil && !edit.Drops(q.id.Name) {
+		h.Lines = http1.AppendField(h.Lines, q.id.Name, q.id.Value)
 	}
 	var login headers.Login
-	if q != nil && q.login != nil {
+	if q.login != nil {
 		login = *q.login
 	}
-	var source []http1.Field
-	if q != nil {
+	h.Lines = edit.AppendAdded(h.Lines, login)
+	if hasSource {
 		path, _, _ := strings.Cut(d.Target, "?")
-		source = edit.SourceFields(headers.Source{Addr: q.addr, Prefix: headers.StrippedPrefix(q.accept, path)})
+		h.Lines = edit.AppendSourceLines(h.Lines, headers.Source{Addr: q.addr, Prefix: headers.StrippedPrefix(q.accept, path)})
 	}
-	h.Headers = append(edit.Apply(slices.Clone(h.Headers), login), source...)
 }
 
 // target appends the client's path and query to those of the connect URI.

@@ -1,18 +1,20 @@
 package proxy
 
 import (
+	"cmp"
 	"errors"
 	"net/http"
 	"net/netip"
-	"slices"
 	"time"
 
+	"github.com/kzfast/kzfast/internal/httpproto/headers"
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/kaazing/wseclient"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/session/mode"
 	"github.com/kzfast/kzfast/internal/session/websocket"
 	"github.com/kzfast/kzfast/internal/upstream"
+	"github.com/kzfast/kzfast/internal/util/buffers"
 	"github.com/kzfast/kzfast/wsproto"
 )
 
@@ -54,7 +56,7 @@ func (p *pair) init(client netip.AddrPort, req *session.Request) {
 	}
 	p.handover = &handover{waitingSince: clock()}
 	if p.handshake != nil {
-		p.handover.request = p.handshake.clientRequest
+		p.handover.request = p.handshake.request.clone()
 	}
 	if p.awaitsResponse() {
 		p.handover.waitingSince = p.handshake.since
@@ -192,21 +194,27 @@ func (p *pair) dialWebSocket(d *session.Dialing, to session.DialInfo) session.Di
 	if isPlain {
 		return websocket.Dial(p.w, to, d, p.protocol, p)
 	}
-	h := new(wsproto.Handshake)
-	offerDeflate(p, h)
-	var request *clientRequest
-	if p.handshake != nil {
-		request, h.Protocols = p.handshake.clientRequest, p.handshake.protocols
-	} else if p.handover != nil {
-		request = p.handover.request
+	if p.handshake == nil {
+		p.handshake = takeHandshake(p.w)
+		if p.handover != nil {
+			p.handshake.request = p.handover.request
+		}
 	}
-	request.applyTo(h, d, p.s.o.Request)
+	q := p.handshake
+	m, h := &q.memory, &q.memory.sent
+	if m.sentLines == nil {
+		m.sentLines = buffers.Get(len(cmp.Or(q.request, &noRequest).lines) + addedLinesSize)
+	}
+	*h = wsproto.Handshake{Protocols: q.protocols, Lines: m.sentLines.B[:0]}
+	offerDeflate(p, h)
+	q.request.applyTo(h, d, p.s.o.Request)
 	if p.handover != nil {
 		p.handover.addToken(h)
 	}
 	if p.end.byteStream() != nil {
-		h.Headers = append(slices.Clip(h.Headers), streamField)
+		h.Lines = headers.AppendLine(h.Lines, streamField.Name, streamField.Value)
 	}
+	m.sentLines.B = h.Lines
 	if p.protocol != "" {
 		h.Protocols = []string{p.protocol}
 	}
@@ -217,12 +225,10 @@ func (p *pair) dialWebSocket(d *session.Dialing, to session.DialInfo) session.Di
 // message, so they insist on independent messages. For any other client, the backend chooses the terms.
 func offerDeflate(p *pair, h *wsproto.Handshake) {
 	q := p.handshake
-	if q != nil && p.handover == nil {
+	if p.handover == nil {
 		h.Offer = q.offer
 	}
-	if q != nil {
-		q.passesOffer = q.forwards && h.Offer != ""
-	}
+	q.passesOffer = q.forwards && h.Offer != ""
 	h.Deflate = h.Offer == "" && p.deflate && p.s.o.BackendCompression
 }
 

@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/kzfast/kzfast/internal/httpproto/headers"
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/session/mode"
 	"github.com/kzfast/kzfast/internal/util/buffers"
@@ -16,7 +17,7 @@ import (
 
 // resumeHeader carries an opaque session token. A backend sets it in its handshake response, and the gateway sends it
 // to the next backend if the client is moved there.
-const resumeHeader = "Kz-Resume"
+const resumeHeader = headers.Resume
 
 // A client is closed when maxHops backends in a row have each dropped it within hopTime.
 const (
@@ -184,7 +185,7 @@ func (f *handover) onConnected(s *Service) {
 // addToken puts the resume token into the handshake with the next backend.
 func (f *handover) addToken(h *wsproto.Handshake) {
 	if f.moved && f.token != nil {
-		h.Headers = append(slices.Clip(h.Headers), http1.Field{Name: []byte(resumeHeader), Value: f.token})
+		h.Lines = http1.AppendField(h.Lines, resumeHeader, f.token)
 	}
 }
 

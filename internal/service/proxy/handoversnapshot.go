@@ -1,9 +1,11 @@
 package proxy
 
 import (
+	"bytes"
 	"time"
 
 	"github.com/kzfast/kzfast/internal/httpproto/headers"
+	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/session/replay"
 	"github.com/kzfast/kzfast/internal/session/websocket"
 	"github.com/kzfast/kzfast/internal/upstream"
@@ -70,7 +72,7 @@ func (k *HandoverSnapshot) restore(s *Service) *handover {
 }
 
 func (q *clientRequest) snapshot() *RequestSnapshot {
-	k := &RequestSnapshot{Host: q.host, Below: q.subpath, Query: q.query, Fields: q.fields, Addr: q.addr, Accept: q.accept, ID: q.id}
+	k := &RequestSnapshot{Host: q.host, Below: q.subpath, Query: q.query, Fields: headers.SplitLines(bytes.Clone(q.lines)), Addr: q.addr, Accept: q.accept, ID: q.id}
 	if q.login != nil {
 		k.User, k.Roles, k.Claims = q.login.User, q.login.Roles, q.login.Claims
 	}
@@ -78,7 +80,10 @@ func (q *clientRequest) snapshot() *RequestSnapshot {
 }
 
 func (q *RequestSnapshot) clientRequest() *clientRequest {
-	r := &clientRequest{host: q.Host, subpath: q.Below, query: q.Query, fields: q.Fields, addr: q.Addr, accept: q.Accept, id: q.ID}
+	r := &clientRequest{host: q.Host, subpath: q.Below, query: q.Query, addr: q.Addr, accept: q.Accept, id: q.ID}
+	for _, f := range q.Fields {
+		r.lines = http1.AppendField(r.lines, f.Name, f.Value)
+	}
 	if q.User != "" || q.Roles != "" || q.Claims != "" {
 		r.login = &headers.Login{User: q.User, Roles: q.Roles, Claims: q.Claims}
 	}

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"cmp"
 	"net/http"
-	"net/netip"
 	"slices"
 	"time"
 
@@ -15,24 +14,6 @@ import (
 	"github.com/kzfast/kzfast/internal/upstream"
 	"github.com/kzfast/kzfast/internal/upstream/outage"
 )
-
-// A handshake is the state of a client's handshake with a backend, until one has accepted it.
-type handshake struct {
-	*clientRequest                                  // The clientRequest is nil if no part of the client's request is forwarded.
-	protocols      []string                         // protocols are the subprotocols to offer. It is nil once the client has been told one.
-	offer          string                           // offer is the offer of compression that [session.Compression].DeflateOffer allows, or "".
-	client         netip.AddrPort                   // client is the address of the waiting client.
-	respond        func(*session.HandshakeResponse) // respond answers the client. It is nil once that has been done.
-	since          time.Duration                    // since is when the client began to wait, by [clock].
-	response       *session.HandshakeResponse       // response is the response for the client, or nil until there is one.
-	backend        session.BackendUse               // backend collects the connection attempts for the access log.
-
-	rewrite func(*upstream.Lease, *http1.Response) []http1.Field // rewrite applies the HTTP proxy's header rules to the response. It may be nil.
-
-	cookie      upstream.CookieRequest
-	passesOffer bool // The backend has got the client's own offer of compression.
-	forwards    bool // The client's request goes to the backend, and the backend's response to the client.
-}
 
 // CanForwardHandshake reports whether every backend has a WebSocket handshake, whose response
 // [Service.ForwardHandshake] can wait for.
@@ -47,7 +28,8 @@ func haveHandshakes(targets []Target) bool {
 // the gateway's own sticky cookie, which names the backend, the client waits for backends of any kind.
 func (s *Service) ForwardHandshake(w *session.Worker, r *session.Request, respond func(*session.HandshakeResponse)) (cancel func()) {
 	client := r.Client.RemoteAddr()
-	q := &handshake{clientRequest: s.clientRequestOf(client, r), protocols: r.Protocols, offer: r.DeflateOffer, client: client, respond: respond, forwards: s.o.Forwarding.Client}
+	q := s.newHandshake(w, client, r)
+	q.protocols, q.client, q.respond, q.forwards = r.Protocols, client, respond, s.o.Forwarding.Client
 	q.since = clock()
 	if !r.WaitingSince.IsZero() {
 		q.since -= max(time.Since(r.WaitingSince), 0)
@@ -87,11 +69,12 @@ func (p *pair) acceptFirstProtocol() {
 	if !p.awaitsResponse() {
 		return
 	}
-	request, offer := p.handshake.clientRequest, p.handshake.offer
+	request, offer := p.handshake.request, p.handshake.offer
 	p.handshake.response = p.handshake.ownResponse(p)
 	hasBegun := p.respond()
 	if hasBegun && (request != nil || offer != "") {
-		p.handshake = &handshake{clientRequest: request, offer: offer} // Keep the request, in case another backend has to be dialed.
+		p.handshake = takeHandshake(p.w) // Keep the request, in case another backend has to be dialed.
+		p.handshake.request, p.handshake.offer = request, offer
 	}
 }
 
@@ -153,7 +136,8 @@ func (p *pair) HandshakeAccepted(r *http1.Response, protocol string) {
 		}
 		return
 	}
-	a := &session.HandshakeResponse{Status: http.StatusSwitchingProtocols, Protocol: protocol, Begun: p}
+	a := &p.handshake.memory.response
+	*a = session.HandshakeResponse{Status: http.StatusSwitchingProtocols, Protocol: protocol, Begun: p}
 	if p.handshake.forwards {
 		a.Fields = p.responseFields(r)
 	} else if protocol == "" {

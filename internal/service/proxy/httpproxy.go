@@ -1,12 +1,10 @@
 package proxy
 
 import (
-	"bytes"
 	"errors"
 	"os"
 	"time"
 
-	"github.com/kzfast/kzfast/internal/httpproto/headers"
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/session/websocket"
@@ -19,8 +17,9 @@ import (
 // one backend pool.
 type HTTPProxy interface {
 	Pool() *upstream.Pool
-	// RequestFields returns the header fields that the HTTP proxy would send to a backend for the handshake r.
-	RequestFields(r *session.Request) []http1.Field
+	// AppendHandshakeLines appends the header lines that the HTTP proxy would send to a backend for the handshake r,
+	// except those that are generated for each WebSocket handshake.
+	AppendHandshakeLines(dst []byte, r *session.Request) []byte
 	// ResponseRewriter returns a function that applies the HTTP proxy's header rules to the backend's response to r.
 	ResponseRewriter(w *session.Worker, r *session.Request) func(*upstream.Lease, *http1.Response) []http1.Field
 }
@@ -56,27 +55,6 @@ func (s *Service) stats() (list []*upstream.Stats) {
 		}
 	}
 	return list
-}
-
-// httpProxyFields returns the headers that the HTTP proxy would forward for r, except those generated for each
-// WebSocket handshake.
-func (s *Service) httpProxyFields(r *session.Request) []http1.Field {
-	fields := []http1.Field{} // The result must not be nil, which would mean that the request is not forwarded.
-	for _, f := range s.o.HTTPProxy.RequestFields(r) {
-		if hidden := s.o.Forwarding.Hidden; hidden != nil && http1.EqualFold(f.Name, "Cookie") {
-			f.Value = http1.WithoutCookies(f.Value, hidden)
-			if len(f.Value) == 0 {
-				continue
-			}
-		}
-		switch {
-		case http1.HasPrefix(f.Name, "Sec-WebSocket-"), http1.HasPrefix(f.Name, "Kz-"), headers.Alike(f.Name, resumeHeader):
-		case http1.IsOneOf(f.Name, "Host", "Expect"), headers.HandshakeHop.Ends(f.Name, nil):
-		default:
-			fields = append(fields, http1.Field{Name: bytes.Clone(f.Name), Value: bytes.Clone(f.Value)})
-		}
-	}
-	return fields
 }
 
 // isFailedHandshake reports whether a backend shared with an HTTP proxy accepted the connection ch, and then dropped it

@@ -66,15 +66,18 @@ func (p *pair) Connected(session.Channel) {
 		p.handover.onConnected(p.s)
 	}
 	p.backend.SetHighWater(p.s.o.MaxPending)
+	h := p.handshake
 	if p.awaitsResponse() {
-		p.handshake.accept(p)
-		hasBegun := p.respond()
-		if !hasBegun {
+		h.accept(p)
+		if hasBegun := p.respond(); hasBegun {
+			h.release(p.w)
+		} else {
 			p.backend.Abort()
 		}
 		return
 	}
 	p.handshake = nil
+	h.release(p.w)
 	if p.client != nil {
 		session.Serves(p.backend, p.client)
 		p.passDeflated(p.client)
@@ -102,7 +105,8 @@ func (p *pair) passDeflated(client session.Channel) {
 // adopt uses the pre-opened connection r as the session's backend connection. Any greeting that the backend has already
 // sent goes to the client first.
 func (p *pair) adopt(r *idleConn) {
-	p.backend, p.state, p.lease = r.ch, stateConnected, r.lease
+	p.handshake.release(p.w)
+	p.backend, p.state, p.lease, p.handshake = r.ch, stateConnected, r.lease, nil
 	r.ch.SetHighWater(p.s.o.MaxPending)
 	r.ch.Rehome(p, nil, session.DialInfo{})
 	p.began = clock()

@@ -85,6 +85,7 @@ type Service struct {
 	*State
 	o         Options
 	upstreams *upstream.View
+	selection atomic.Pointer[headers.Selection] // selection chooses the client's headers that backends get. The first client builds it.
 
 	hasHandshakes bool // Every backend is a native WebSocket server; see CanForwardHandshake.
 }
@@ -144,8 +145,8 @@ func (s *Service) Open(ch session.Channel, o *session.Request) session.Receiver 
 	}
 	p := &pair{s: s, w: ch.Worker(), client: ch, protocol: o.Protocol, isKaazing: o.Kaazing, deflate: o.Deflate}
 	client := ch.RemoteAddr()
-	if q := s.clientRequestOf(client, o); q != nil || o.DeflateOffer != "" {
-		p.handshake = &handshake{clientRequest: q, offer: o.DeflateOffer}
+	if s.tellsBackendOf(o) || o.DeflateOffer != "" {
+		p.handshake = s.newHandshake(p.w, client, o)
 	}
 	p.init(client, o)
 	ch.SetHighWater(s.o.MaxPending)
@@ -208,7 +209,8 @@ func clock() time.Duration { return runclock.Since(epoch) }
 func (s *Service) Preview(w *session.Worker, r *session.Request) upstream.Preview {
 	client := r.Client.RemoteAddr()
 	p := &pair{s: s, w: w, protocol: r.Protocol, deflate: r.Deflate}
-	p.handshake = &handshake{clientRequest: s.clientRequestOf(client, r), protocols: r.Protocols, offer: r.DeflateOffer}
+	p.handshake = s.newHandshake(w, client, r)
+	p.handshake.protocols = r.Protocols
 	p.init(client, r)
 	to := s.upstreams.Preview(p.lease.Request())
 	if d := s.o.Targets[to.Backend].WebSocket; d != nil {

@@ -92,8 +92,8 @@ func (p *pair) snapshot(pass session.Passage) (k PairSnapshot, ok bool) {
 	if p.preamble != nil {
 		k.Head, k.HasHead = *p.preamble, true
 	}
-	if q := p.handshake; q != nil && q.clientRequest != nil {
-		k.Request = q.snapshot()
+	if q := p.handshake; q != nil && q.request != nil {
+		k.Request = q.request.snapshot()
 	}
 	if p.handover != nil {
 		k.Trip = p.handover.snapshot(p)
@@ -173,7 +173,8 @@ func (s *Service) restorePair(w *session.Worker, k *PairSnapshot) *pair {
 		p.preamble = &k.Head
 	}
 	if q := k.Request; q != nil {
-		p.handshake = &handshake{clientRequest: q.clientRequest()}
+		p.handshake = takeHandshake(p.w)
+		p.handshake.request = q.clientRequest()
 	}
 	if s.o.Handover != mode.NoHandover && k.Trip != nil {
 		// Enable handovers only if the snapshot has their state. Without it, the number of messages sent is unknown.

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/kzfast/kzfast/internal/httpproto/headers"
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/util/buffers"
@@ -49,8 +50,10 @@ var (
 	deflatedLimits = wsproto.Limits{Client: true, MaxMessage: -1, RSV1: true}
 )
 
-// agent is the default User-Agent header of a handshake with a backend.
-var agent = []http1.Field{{Name: []byte("User-Agent"), Value: []byte(http1.Agent)}}
+// AgentLine is the default User-Agent header of a handshake with a backend.
+const AgentLine = "User-Agent: " + http1.Agent + "\r\n"
+
+var agent = []byte(AgentLine)
 
 // Dial opens a WebSocket to a backend with the options d, and offers protocol unless it is empty. recv gets the
 // session's events. The session ends unless the response is a valid 101 or a redirect that d follows.
@@ -64,9 +67,9 @@ func Dial(w *session.Worker, to session.DialInfo, d *session.Dialing, protocol s
 	return s
 }
 
-// DialHandshake is like [Dial], but sends the caller's handshake. Its Target (with Host) and its Headers, if set,
-// replace the defaults. If the backend agrees to compression (see [DeflateTerms]), recv gets messages still compressed,
-// and may send compressed ones.
+// DialHandshake is like [Dial], but sends the caller's handshake. Its Target (with Host) and its Lines, if set, replace
+// the defaults. hs must not change until recv is told that the backend has connected or closed. If the backend agrees to
+// compression (see [DeflateTerms]), recv gets messages still compressed, and may send compressed ones.
 func DialHandshake(w *session.Worker, to session.DialInfo, d *session.Dialing, hs *wsproto.Handshake, recv session.Receiver) *Conn {
 	s := newBackendConn(w, hs, recv)
 	s.dial(w, to, d)
@@ -75,8 +78,8 @@ func DialHandshake(w *session.Worker, to session.DialInfo, d *session.Dialing, h
 
 // newBackendConn returns a WebSocket that has yet to dial its backend and send the handshake hs.
 func newBackendConn(w *session.Worker, hs *wsproto.Handshake, recv session.Receiver) *Conn {
-	if hs.Headers == nil {
-		hs.Headers = agent
+	if hs.Lines == nil {
+		hs.Lines = agent
 	}
 	all := new(struct { // One allocation takes less memory than three.
 		conn   Conn
@@ -323,7 +326,7 @@ func (h handshake) redirected(r *http1.Response) bool {
 		default:
 			d.handshake.Target = ""
 			if next.Withholds != nil {
-				d.handshake.Headers = slices.DeleteFunc(slices.Clone(d.handshake.Headers), next.Withholds)
+				d.handshake.Lines = headers.AppendExcept(nil, d.handshake.Lines, next.Withholds)
 			}
 			s.redial(to, next)
 		}

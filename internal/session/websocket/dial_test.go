@@ -130,7 +130,7 @@ func TestEveryDialSendsItsOwnHandshake(t *testing.T) {
 				t.Errorf("the key %s was used before", key)
 			}
 			keys[key] = true
-			hs := wsproto.Handshake{Host: d.Host, Target: d.Target, Key: key, Protocols: strings.Fields(protocol), Headers: agent}
+			hs := wsproto.Handshake{Host: d.Host, Target: d.Target, Key: key, Protocols: strings.Fields(protocol), Lines: agent}
 			want, _ := hs.Append(nil)
 			if got := l.Dials[len(l.Dials)-1].Take(); string(got) != string(want) {
 				t.Errorf("the request is\n%s\nwant\n%s", got, want)
