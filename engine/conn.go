@@ -210,11 +210,7 @@ func (c *Conn) LocalAddr() netip.AddrPort {
 	if c.isCarried() {
 		return c.RemoteAddr()
 	}
-	sa, err := unix.Getsockname(int(c.fd))
-	if err != nil {
-		return netip.AddrPort{}
-	}
-	return c.orPipe(addrPort(sa))
+	return c.orPipe(sysLocal(int(c.fd)))
 }
 
 // RemoteAddr returns the peer's address, zero when it has none or c has ended. Only
@@ -240,8 +236,10 @@ func (c *Conn) RemoteAddr() netip.AddrPort {
 	return addr
 }
 
-func peerName(fd int) netip.AddrPort {
-	sa, err := unix.Getpeername(fd)
+// socketName returns the address that get, which is [unix.Getpeername] or [unix.Getsockname], reports for fd, with the
+// name of its zone.
+func socketName(fd int, get func(int) (unix.Sockaddr, error)) netip.AddrPort {
+	sa, err := get(fd)
 	if err != nil {
 		return netip.AddrPort{}
 	}

@@ -22,7 +22,9 @@ func errnoOf(err error) syscall.Errno {
 	return syscall.EIO
 }
 
-func sysPeer(fd int) netip.AddrPort { return peerName(fd) }
+func sysPeer(fd int) netip.AddrPort { return socketName(fd, unix.Getpeername) }
+
+func sysLocal(fd int) netip.AddrPort { return socketName(fd, unix.Getsockname) }
 
 // sysFormerPeer is zero: a reset takes the address from the socket.
 func sysFormerPeer(int) netip.AddrPort { return netip.AddrPort{} }

@@ -80,16 +80,22 @@ func sysConnect(fd int, to netip.AddrPort) error {
 
 // sysPeer is the address of the peer. [unix.Getpeername] asks the kernel twice and
 // allocates, which counts when an operator wants to see all clients.
-func sysPeer(fd int) netip.AddrPort {
-	var six unix.RawSockaddrInet6 // as long as any that comes
+func sysPeer(fd int) netip.AddrPort { return rawSocketName(fd, unix.SYS_GETPEERNAME, unix.Getpeername) }
+
+// sysLocal is the address of our end. [unix.Getsockname] makes a second call, which wakes Go's monitor thread.
+func sysLocal(fd int) netip.AddrPort { return rawSocketName(fd, unix.SYS_GETSOCKNAME, unix.Getsockname) }
+
+// rawSocketName is [socketName] by the raw system call trap. It leaves only an address with a zone to get.
+func rawSocketName(fd int, trap uintptr, get func(int) (unix.Sockaddr, error)) netip.AddrPort {
+	var six unix.RawSockaddrInet6 // as long as any IP address; the kernel truncates a longer one
 	size := uint32(unsafe.Sizeof(six))
-	if _, _, e := syscall.RawSyscall(unix.SYS_GETPEERNAME, uintptr(fd), uintptr(unsafe.Pointer(&six)), uintptr(unsafe.Pointer(&size))); e != 0 {
+	if _, _, e := syscall.RawSyscall(trap, uintptr(fd), uintptr(unsafe.Pointer(&six)), uintptr(unsafe.Pointer(&size))); e != 0 {
 		return netip.AddrPort{}
 	}
-	if six.Family == unix.AF_INET || six.Family == unix.AF_INET6 && six.Scope_id == 0 {
-		return rawAddrPort(&six)
+	if six.Family == unix.AF_INET6 && six.Scope_id != 0 {
+		return socketName(fd, get)
 	}
-	return peerName(fd)
+	return rawAddrPort(&six)
 }
 
 // sysFormerPeer is the address, without a zone, of a peer that has reset the connection. getpeername fails
