@@ -38,9 +38,28 @@ type Answer struct {
 	IsKaazing bool
 }
 
+// An Acceptance is all that an [Answer] takes from the request. Unlike the request, it borrows no memory.
+type Acceptance struct {
+	accept  [28]byte // the value of Sec-WebSocket-Accept
+	upgrade string   // the value of Upgrade
+}
+
+// AcceptanceOf returns the Acceptance of r, which [CheckUpgrade] has let pass.
+func AcceptanceOf(r *http1.Request) (c Acceptance) {
+	key, _ := r.Header("Sec-WebSocket-Key")
+	AppendAccept(c.accept[:0], key)
+	c.upgrade = UpgradeValue(r)
+	return c
+}
+
 // Append appends the answer to r, which [CheckUpgrade] has let pass. The
 // Upgrade value is `WebSocket` if the client wrote exactly that.
 func (a *Answer) Append(dst []byte, r *http1.Request) []byte {
+	return a.AppendFor(dst, new(AcceptanceOf(r)))
+}
+
+// AppendFor is like [Answer.Append] for a request of which only c is left.
+func (a *Answer) AppendFor(dst []byte, c *Acceptance) []byte {
 	if a.IsKaazing {
 		dst = append(dst, "HTTP/1.1 101 "+KaazingReason+"\r\n"...)
 	} else {
@@ -56,9 +75,8 @@ func (a *Answer) Append(dst []byte, r *http1.Request) []byte {
 	if len(a.Date) > 0 {
 		dst, h = http1.Merge(dst, h, "Date", a.Date)
 	}
-	key, _ := r.Header("Sec-WebSocket-Key")
 	dst, h = http1.AppendUpTo(dst, h, "Sec-WebSocket-Accept")
-	dst = append(AppendAccept(append(dst, "Sec-WebSocket-Accept: "...), key), '\r', '\n')
+	dst = append(append(append(dst, "Sec-WebSocket-Accept: "...), c.accept[:]...), '\r', '\n')
 	for _, e := range a.Extensions {
 		dst, h = http1.Merge(dst, h, "Sec-WebSocket-Extensions", e)
 	}
@@ -71,7 +89,7 @@ func (a *Answer) Append(dst []byte, r *http1.Request) []byte {
 	if len(h) > 0 { // Few answers have headers left here, so skip the call.
 		dst, h = http1.AppendUpTo(dst, h, "Upgrade")
 	}
-	dst = append(append(append(dst, "Upgrade: "...), UpgradeValue(r)...), '\r', '\n')
+	dst = append(append(append(dst, "Upgrade: "...), c.upgrade...), '\r', '\n')
 	dst = http1.MergeRest(dst, h, a.SetCookie)
 	return append(dst, '\r', '\n')
 }

@@ -8,13 +8,14 @@ import (
 	"github.com/kzfast/kzfast/internal/httpproto/headers"
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/util/buffers"
+	"github.com/kzfast/kzfast/internal/util/reuse"
 	"github.com/kzfast/kzfast/wsproto"
 )
 
 // negotiateProtocol chooses among the subprotocols that a WebSocket client has offered, and returns the response for
 // its handshake. The backend is asked first if the route forwards handshakes, sets a sticky cookie or has several
-// candidates, and the request is served again once the backend has responded. The response is nil during that wait and
-// after a refusal; the outcome says which.
+// candidates. The response is nil during that wait and after a refusal; the outcome says which.
 func (x *exchange) negotiateProtocol(req *request, offered []byte) (a *session.HandshakeResponse, then outcome) {
 	route, known := req.route, true
 	backendMayChoose := route.Handshake != nil && !route.Forwards && bytes.IndexByte(offered, ',') >= 0
@@ -50,11 +51,7 @@ func (x *exchange) backendResponse(req *request) (a *session.HandshakeResponse, 
 		x.startBackendHandshake(req)
 		return nil, waits
 	}
-	x.handshake = nil
-	x.logBackend(h.response.Backend)
-	a = h.response
-	if a.Status == 101 {
-		a.Fields = route.Response.Filter(a.Fields)
+	if a = h.takeResponse(); a.Status == 101 {
 		return a, answered
 	}
 	res := &x.w.res
@@ -73,14 +70,33 @@ func (x *exchange) backendResponse(req *request) (a *session.HandshakeResponse, 
 }
 
 // A backendHandshake is a client's handshake that is waiting for the backend's response. Meanwhile it is in the
-// worker's list of sessions, so that reloads, drains and operators can close it.
+// worker's list of sessions, so that reloads, revocations, drains and operators reach it as they reach any session.
+//
+// The backend's 101 completes the [opening] of a WebSocket. Whatever else ends the wait leads to an ordinary HTTP
+// response or to another member, and so does the 101 for an event stream or an emulated WebSocket. For those the request
+// is served again, from the bytes that the exchange keeps for a binary upgrade.
 type backendHandshake struct {
 	session.Entry
 	delivery
 	x        *exchange
 	expiry   accessDeadline
-	response *session.HandshakeResponse // response is nil until the backend has responded.
-	cancel   func()                     // cancel tells the service to abandon the backend connection.
+	response *session.HandshakeResponse       // response is nil until the backend has responded.
+	respond  func(*session.HandshakeResponse) // respond is the method onResponse, which would be allocated for each use.
+	cancel   func()                           // cancel tells the service to abandon the backend connection.
+
+	opening opening
+	headLen int             // headLen is the length of the request head. It is 0 unless opening is set.
+	text    *buffers.Buffer // text has the bytes that opening refers to.
+	fields  [2]http1.Field  // fields is the memory of opening.Fields.
+	mark    reuse.Mark
+}
+
+// reset clears h for the worker's free list. It preserves Entry and x, so that a timer which still points to h can see
+// that the wait has ended.
+func (h *backendHandshake) reset() {
+	entry, x, respond := h.Entry, h.x, h.respond
+	*h = backendHandshake{}
+	h.Entry, h.x, h.respond = entry, x, respond
 }
 
 // startBackendHandshake forwards the handshake to the backend. It stops the client's timer, because the service's own
@@ -88,25 +104,96 @@ type backendHandshake struct {
 func (x *exchange) startBackendHandshake(req *request) {
 	x.cancelBackendHandshake()
 	w, route := x.w, req.route
-	h := &backendHandshake{delivery: *req.delivery, x: x}
+	h, mark := w.backendHandshakes.Get()
+	h.Entry, h.delivery, h.x, h.mark = session.Entry{}, *req.delivery, x, mark
+	if h.respond == nil {
+		h.respond = h.onResponse
+	}
 	h.own()
 	x.handshake, x.state = h, stateAwaitingBackend
 	x.t.SetTimeout(0)
 	if x.admission.backendAskedAt == 0 {
 		x.admission.backendAskedAt = time.Since(epoch)
+	} else {
+		req.WaitingSince = epoch.Add(x.admission.backendAskedAt)
 	}
-	req.WaitingSince = epoch.Add(x.admission.backendAskedAt)
 	w.Add(h, &route.Route, session.Requests)
 	w.Identify(h, &req.Request)
 	h.expiry = accessDeadline{at: req.accessDeadline().at, code: wsproto.CodePolicyViolation}
 	h.expiry.arm(h, &h.Entry, 0)
-	h.cancel = route.Handshake(w.Worker, &req.Request, func(a *session.HandshakeResponse) {
-		if x.handshake == h {
-			h.unlist()
-			h.response = a
-			x.resume()
+	h.cancel = route.Handshake(w.Worker, &req.Request, h.respond)
+}
+
+// keepOpening makes h.opening independent of the request, whose head has headLen bytes. It copies what the session
+// will need of the request, and drops the rest.
+func (h *backendHandshake) keepOpening(headLen int) {
+	o := &h.opening
+	h.headLen = headLen
+	if h.x.w.Ended != nil {
+		h.fields = session.LoggedFields(o.Fields)
+	}
+	o.Head, o.Fields = nil, h.fields[:]
+	o.Method, o.Host, o.Path, o.Subpath, o.Query = nil, nil, nil, nil, nil
+	h.text = ownBytes(&o.Origin, &o.Since, &o.location, &o.cookie, &o.word, &h.fields[0].Value, &h.fields[1].Value)
+}
+
+// ownBytes replaces each of the slices by a copy, and returns the buffer that has the copies. A nil slice stays nil.
+func ownBytes(slices ...*[]byte) *buffers.Buffer {
+	size := 0
+	for _, s := range slices {
+		size += len(*s)
+	}
+	text := buffers.Get(size)
+	for _, s := range slices {
+		if start := len(text.B); *s != nil {
+			text.B = append(text.B, *s...)
+			*s = text.B[start:len(text.B):len(text.B)]
 		}
-	})
+	}
+	return text
+}
+
+// onResponse receives the backend's response from the service.
+func (h *backendHandshake) onResponse(a *session.HandshakeResponse) {
+	x, w := h.x, h.x.w
+	if x.handshake != h {
+		return
+	}
+	h.unlist()
+	h.response = a
+	if a.Status != 101 || h.headLen == 0 || !h.isStillAdmitted() {
+		x.resume()
+		return
+	}
+	x.state = stateReady
+	x.t.Resume()
+	h.opening.open(x, &h.delivery, h.takeResponse(), x.in.bytes()[h.headLen:])
+	buffers.Put(h.text)
+	w.backendHandshakes.Put(h, h.mark)
+}
+
+// volatileRules are the access checks whose verdict can change without a reload.
+const volatileRules = ruleSet(1<<ruleCertificate | 1<<ruleAvailable | 1<<ruleDrain | 1<<ruleMemory)
+
+// isStillAdmitted reports whether the member would take the client of h now. The rules that a reload changes need no
+// check here, because the reload has checked h, or will check its session.
+func (h *backendHandshake) isStillAdmitted() bool {
+	w := h.x.w
+	req := &w.request
+	*req = request{}
+	req.Client, req.delivery, req.form, req.purpose = h.x.t, &h.delivery, formHandshake, forSession
+	return w.apply(req, volatileRules) == admitted
+}
+
+// takeResponse ends the wait, and returns the backend's response.
+func (h *backendHandshake) takeResponse() *session.HandshakeResponse {
+	a := h.response
+	h.x.handshake = nil
+	h.x.logBackend(a.Backend)
+	if a.Status == 101 {
+		a.Fields = h.route.Response.Filter(a.Fields)
+	}
+	return a
 }
 
 // cancelBackendHandshake abandons the pending backend handshake, if there is one, because its client has left or been

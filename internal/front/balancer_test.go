@@ -81,13 +81,13 @@ func TestBackendResponseEndsTheBalancing(t *testing.T) {
 	for name, tt := range map[string]struct {
 		isEvents bool
 		response session.HandshakeResponse
-		then     func(chosen *Route) // happens while the backend thinks
+		then     func(*Worker) // happens while the backend thinks
 		want     string
 	}{
-		"accepted":            {response: accepted, want: "HTTP/1.1 101 "},
-		"refused":             {response: refused, want: "HTTP/1.1 403 "},
-		"event stream":        {isEvents: true, response: accepted, want: "HTTP/1.1 200 "},
-		"no longer permitted": {response: accepted, then: func(r *Route) { r.Authenticator = refusing{Login{Status: 403}} }, want: "HTTP/1.1 403 "},
+		"accepted":       {response: accepted, want: "HTTP/1.1 101 "},
+		"refused":        {response: refused, want: "HTTP/1.1 403 "},
+		"event stream":   {isEvents: true, response: accepted, want: "HTTP/1.1 200 "},
+		"member is full": {response: accepted, then: func(w *Worker) { w.options.Full = func() bool { return true } }, want: "HTTP/1.1 503 "},
 	} {
 		t.Run(name, func(t *testing.T) {
 			w, _ := newTestWorker()
@@ -103,7 +103,7 @@ func TestBackendResponseEndsTheBalancing(t *testing.T) {
 			first.data([]byte(request))
 			second.data([]byte(request)) // overwrites the worker's answer
 			if tt.then != nil {
-				tt.then(b.routes[0])
+				tt.then(w)
 			}
 			backend.handshakes[0](&tt.response)
 

@@ -20,8 +20,9 @@
 //   - balancer.go and relay*.go: clients at a balancer URI.
 //   - revocation.go and reassign.go: what a reload or an expired login does to a client that has been admitted.
 //
-// A request that has to wait, for a login server or a backend's handshake, keeps no call stack. Its bytes stay in the
-// exchange, and it is parsed, resolved and admitted again afterwards. So every step may run twice for one request.
+// A request that has to wait, as for a login server, keeps no call stack. Its bytes stay in the exchange, and it is
+// parsed, resolved and admitted again afterwards. So every step may run twice for one request. The exception is the
+// common wait of a WebSocket for its backend's 101, which keeps an [opening] and continues from there.
 //
 // Each of the less common client protocols (also called carriers) has a type of its own:
 //

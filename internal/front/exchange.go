@@ -112,7 +112,7 @@ func (w *Worker) takeExchange() *exchange {
 	return x
 }
 
-// maxIdleExchanges bounds each of a worker's free lists: exchanges, request contexts, subrequests and log records.
+// maxIdleExchanges bounds each of a worker's free lists: exchanges, request contexts, log records and the like.
 const maxIdleExchanges = 1024
 
 // recycle returns x to the worker's pool, once its connection has closed or has been handed to another handler.

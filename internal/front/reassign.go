@@ -15,8 +15,9 @@ func (w *Worker) Reconfigure(o *Options) {
 	}
 	// Clear the pools and the scratch memory, which would keep the old configuration from being garbage collected.
 	w.requestContexts.Clear()
+	w.backendHandshakes.Clear()
 	w.authRequest = subrequestScratch{}
-	w.request, w.stream, w.res.delivery, w.upgrade = request{}, streamScratch{}, delivery{}, session.Upgrade{}
+	w.request, w.stream, w.res.delivery, w.opening = request{}, streamScratch{}, delivery{}, opening{}
 	w.target, w.resumedTarget = target{}, target{}
 }
 

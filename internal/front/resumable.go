@@ -23,8 +23,8 @@ func (req *request) beginsSocket() bool {
 }
 
 // resumeField returns the header with which a 101 confirms a resumable session.
-func (req *request) resumeField() http1.Field {
-	return http1.Field{Name: []byte(resume.Header), Value: req.resume.Word}
+func resumeField(word []byte) http1.Field {
+	return http1.Field{Name: []byte(resume.Header), Value: word}
 }
 
 // hideResumption removes the gateway's resumption headers and parameters from a request before it is forwarded to a

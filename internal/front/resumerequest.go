@@ -197,7 +197,7 @@ func (r *resumeAttempt) handshakeResponse(protocol string) wsproto.Answer {
 	w, req, route := r.w, r.req, r.req.route
 	return wsproto.Answer{
 		Protocol: route.Subprotocols.Selected(protocol, headers.Offered(req.Head)),
-		Headers:  req.withRenewed(route.handshakeFields(nil, append(slices.Clip(req.cors), req.resumeField()))), Server: w.server(route), Date: w.Date(),
+		Headers:  req.withRenewed(route.handshakeFields(nil, append(slices.Clip(req.cors), resumeField(req.resume.Word)))), Server: w.server(route), Date: w.Date(),
 
 		IsKaazing: w.options.KaazingReason,
 	}

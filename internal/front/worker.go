@@ -113,6 +113,8 @@ type Worker struct {
 	records         reuse.List[AccessRecord] // records is the free list of access log records.
 	subrequests     reuse.List[subrequest]
 
+	backendHandshakes reuse.List[backendHandshake]
+
 	compressor compressor
 	chunkSize  [20]byte // chunkSize is scratch memory for a chunk's size line. A local array would escape to the heap.
 
@@ -133,7 +135,7 @@ type scratch struct {
 	query          Query
 	decision       Decision
 	cors           []http1.Field
-	upgrade        session.Upgrade
+	opening        opening
 	localHandshake session.HandshakeResponse // localHandshake stands in for the backend's handshake response if no backend is asked.
 
 	serving               *buffers.Buffer // serving is the input buffer that exchange.serveBuffered is working through.
@@ -177,6 +179,7 @@ func NewWorker(l session.Loop, index int, o *Options) *Worker {
 	w.requestContexts = reuse.NewList(w.Reuse, maxIdleExchanges, (*requestContext).reset)
 	w.records = reuse.NewList(w.Reuse, maxIdleExchanges, func(s *AccessRecord) { *s = AccessRecord{} })
 	w.subrequests = reuse.NewList(w.Reuse, maxIdleExchanges, (*subrequest).reset)
+	w.backendHandshakes = reuse.NewList(w.Reuse, maxIdleExchanges, (*backendHandshake).reset)
 	if o.Extension != nil {
 		w.extension = o.Extension(w)
 	}

@@ -61,6 +61,14 @@ func (w *Worker) logRequest(c Session, req *Request) {
 	w.setAccess(c.entry(), Access{Host: unique.Make(string(host)).Value(), Referrer: unique.Make(string(Referrer(req.Fields))).Value(), RequestID: req.ID})
 }
 
+// LoggedFields returns the fields of a request that [Worker.Identify] reads for the access log. Their values alias fields.
+func LoggedFields(fields []http1.Field) [2]http1.Field {
+	host, _ := http1.Find(fields, "Host")
+	return [...]http1.Field{{Name: nameHost, Value: host}, {Name: nameReferer, Value: Referrer(fields)}}
+}
+
+var nameHost, nameReferer = []byte("Host"), []byte("Referer")
+
 func (w *Worker) setAccess(e *Entry, a Access) {
 	if e.IsListed() {
 		w.accesses[e] = a

@@ -126,7 +126,7 @@ type HandshakeResponse struct {
 	Protocol string                // Protocol is the subprotocol that the backend has chosen.
 	Deflate  bool                  // The backend has agreed to permessage-deflate.
 	Terms    *wsproto.DeflateTerms // Terms are the backend's answer to the client's own offer of permessage-deflate, or nil.
-	Begun    any                   // Begun is the service's state, which Service.Open gets back in [Request].Begun.
+	Begun    any                   // Begun is the service's state, which Service.Open gets back in [Request].Begun, instead of the target and the headers.
 	Backend  BackendUse            // Backend describes the connection attempts for the access log.
 
 	FromBackend bool // The rejection is the backend's own, so no error page replaces it.
