@@ -34,6 +34,11 @@ type DeflateTerms struct {
 	ServerBits, ClientBits int8
 }
 
+// chromeOffer is what Chrome and the browsers that are based on it offer, and chromeTerms is what that means.
+const chromeOffer = deflateName + "; " + clientBits
+
+var chromeTerms = DeflateTerms{ServerContext: true, ClientContext: true, ClientBits: -1}
+
 // HasContext reports whether the messages of either side may refer to earlier ones.
 func (t DeflateTerms) HasContext() bool { return t.ServerContext || t.ClientContext }
 
@@ -47,8 +52,8 @@ func (t DeflateTerms) String() string {
 		return IndependentDeflate
 	case DeflateTerms{ServerContext: true, ClientContext: true}:
 		return deflateName
-	case DeflateTerms{ServerContext: true, ClientContext: true, ClientBits: -1}:
-		return deflateName + "; " + clientBits
+	case chromeTerms:
+		return chromeOffer
 	}
 	b := append(make([]byte, 0, 128), deflateName...)
 	if !t.ServerContext {
@@ -103,8 +108,13 @@ func DeflateOffers(r *http1.Request) (list string) {
 // eachDeflateOffer calls fn with the offers of permessage-deflate in r until it returns false. It skips an offer with
 // an unknown, repeated or misused parameter, and stops at a syntax error.
 func eachDeflateOffer(r *http1.Request, fn func(DeflateTerms) bool) {
+	const header = "Sec-WebSocket-Extensions"
+	if list, _ := r.Header(header); string(list) == chromeOffer && r.Count(header) == 1 {
+		fn(chromeTerms)
+		return
+	}
 	offers := 0
-	_ = r.EachExtension("Sec-WebSocket-Extensions", func(name, params []byte) bool {
+	_ = r.EachExtension(header, func(name, params []byte) bool {
 		if offers++; offers > maxOffers {
 			return false
 		}
