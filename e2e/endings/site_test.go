@@ -90,8 +90,8 @@ func (s *site) configs() []string {
 	inner, key := uri(s.backend, s.Members[1].Addr()), harness.ClusterKey(s.T)
 	switch s.path {
 	case tunnel:
-		name := uri(s.backend, "inner.test:80")
-		options := harness.Elements("kz:reverse", "ws://"+s.front.Addr()+"/tunnel", "kz:reverse.key", key)
+		name, endpoint := uri(s.backend, "inner.test:80"), net.JoinHostPort(s.front.IP, harness.Itoa(harness.FreePort()))
+		options := harness.Elements("kz:reverse", "ws://"+endpoint+"/tunnel", "kz:reverse.key", key)
 		return []string{s.proxy(public, name, true, "connect-options", options), s.proxy(name, backend, false, "accept-options", options)}
 	case relay:
 		return []string{s.member(0, key), s.member(1, key) + s.proxy(inner+"inner", backend, true, "balance", public)}

@@ -7,6 +7,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/gobwas/ws"
+
 	"github.com/kzfast/kzfast/e2e/harness"
 )
 
@@ -20,6 +22,43 @@ func TestStopDeliversWhatIsUnderWay(t *testing.T) {
 		"slow TCP backend":        messagesWaitForTCPBackend,
 		"handover":                messagesWaitForHandover,
 	}.run(t)
+}
+
+// An end that may only have paused reads a FIN, as if its peer had closed. Its next write fails, since it would be lost.
+func TestStopOfAnIdleStreamFailsTheNextWrite(t *testing.T) {
+	all := cases{}
+	for _, path := range []path{oneGateway, tunnel, tiers} {
+		for stopped, name := range []string{"outer", "inner"} {
+			if path == oneGateway && stopped > 0 {
+				continue
+			}
+			all[string(path)+", "+name+", download"] = func(t *testing.T) { pausedSenderIsTold(t, path, stopped, false) }
+			all[string(path)+", "+name+", upload"] = func(t *testing.T) { pausedSenderIsTold(t, path, stopped, true) }
+		}
+	}
+	all.run(t)
+}
+
+func pausedSenderIsTold(t *testing.T, path path, stopped int, isUpload bool) {
+	const idleTime, size = 5 * time.Second, 100
+	s := setup{path: path, client: "tcp", backend: "tcp"}.start(t)
+	receiver, sender := s.connect()
+	sender.send(1, size)
+	if isUpload {
+		receiver.next()
+		receiver, sender = sender, receiver
+		sender.send(1, size)
+	}
+	time.Sleep(idleTime + 2*transitTime)
+	s.Members[stopped].Terminate()
+	receiver.want(receiver.read(), size, fin)
+	if _, end := sender.next(); end != fin {
+		t.Errorf("the %s reads %q; want a FIN", sender.name, end)
+	}
+	time.Sleep(2 * transitTime)
+	if sender.write(ws.OpBinary, []byte("the rest")) == nil {
+		t.Errorf("the next write of the %s succeeds", sender.name)
+	}
 }
 
 func drain(m *harness.Member) { m.Operate(m.Runs(), "drain", "--force", "--wait", "--deadline", "30s") }

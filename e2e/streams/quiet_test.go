@@ -18,6 +18,7 @@ import (
 var (
 	quietLogger     = program{name: "quiet-logger", play: playQuietLogger, isEndless: true}
 	quietSubscriber = program{name: "quiet-subscriber", play: playQuietSubscriber, isEndless: true}
+	quietFeed       = program{name: "quiet-feed", play: playQuietFeed, isEndless: true}
 	quietRedis      = program{name: "quiet-redis", play: playQuietRedis, isEndless: true}
 	quietMQTT       = program{name: "quiet-mqtt", play: playQuietMQTT, isEndless: true}
 )
@@ -53,6 +54,25 @@ func playQuietSubscriber(r *run) {
 	must(r.t, err)
 	r.causeEvent()
 	r.conclude(true, "line %q", line)
+}
+
+// feedScript is a feed that takes its leave of each subscriber. It has no listener for errors, so it exits at a reset.
+const feedScript = `require('net').createServer(socket => {
+  socket.on('end', () => socket.end('goodbye\n'));
+  setTimeout(() => socket.writable && socket.write('news\n'), 500);
+}).listen(process.argv[2], process.argv[1]);`
+
+// playQuietFeed has a backend that has to survive the end of its subscriber's stream.
+func playQuietFeed(r *run) {
+	host, port := r.serverHostPort()
+	server := r.startServer("node", "--eval", feedScript, host, port)
+	r.startClient("node", "--eval", filterScript, r.host, r.port)
+	_, err := bufio.NewReader(r.client.stdout).ReadString('\n')
+	must(r.t, err)
+	r.causeEvent()
+	r.stopping().Exit(harness.Patience)
+	hasExited := harness.Holds(time.Second, server.Ended)
+	r.conclude(!hasExited, "the backend has exited: %v", hasExited)
 }
 
 // playQuietRedis sends a command before the gateway's restart, and one after it. redis-cli reconnects only when a

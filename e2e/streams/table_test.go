@@ -63,6 +63,7 @@ var stories = []story{
 	{program: ncUpload, traffic: idle, event: sigterm, exception: slowStream, inGate: true},
 	{program: quietLogger, traffic: idle, event: sigterm, mustComplete: true},
 	{program: quietSubscriber, traffic: idle, event: sigterm, mustComplete: true},
+	{program: quietFeed, traffic: idle, event: sigterm, mustComplete: true},
 	{program: quietRedis, traffic: idle, event: sigterm, mustComplete: true},
 	{program: quietMQTT, traffic: idle, event: sigterm, mustComplete: true},
 

@@ -176,9 +176,9 @@ func (s *Stream) Drain(code wsproto.Code) bool {
 }
 
 // IsUnconfirmed reports whether the stream is closing and was sent data so recently that a shutdown should wait for the
-// peer to read it.
+// peer to read it, or whether a dismissed peer still has time to close.
 func (s *Stream) IsUnconfirmed() bool {
-	return s.closing != nil && !s.IsReported() && s.wasSentWithin(shutdownReplyTime)
+	return !s.IsReported() && (s.linger == lingerForFIN || s.closing != nil && s.wasSentWithin(shutdownReplyTime))
 }
 
 // IsLingering reports whether the peer has acknowledged all our data, but keeps its side open after our FIN. A silent

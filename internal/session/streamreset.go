@@ -21,6 +21,8 @@ const (
 	// ConnectLinger is how long the reset of a silent client waits for the client's first event. An immediate reset can
 	// fail the client's connect, and with it a load balancer's TCP check.
 	ConnectLinger = Tick
+	// dismissalTime is how long a dismissed peer has to answer our FIN with its own; see [Dismiss].
+	dismissalTime = 2 * Tick
 )
 
 // A lingerState says whether a peer that keeps sending after the close gets a grace period before the TCP reset.
@@ -30,6 +32,7 @@ const (
 	lingerUndecided lingerState = iota // No input has been discarded yet.
 	lingerOn
 	lingerOff
+	lingerForFIN // The peer has been dismissed, and is reset unless it closes first.
 )
 
 // A StreamFailure says how the connection of a [Stream] has failed.
@@ -118,6 +121,15 @@ func (s *Stream) Cut(withReset bool) {
 	s.t.CloseFast()
 }
 
+// Dismiss closes the connection of a silent peer that may have more to send. The peer gets a FIN, so that it sees an
+// orderly end if it is reading. Unless it closes too, a reset follows, so that its next write fails. After a FIN alone,
+// that write would succeed, and be lost.
+func Dismiss(s *Stream) {
+	isHalfClosed := s.HalfClose()
+	s.Cut(isHalfClosed)
+	s.linger = lingerForFIN
+}
+
 // Discarded records that data from the peer was dropped after the close. p is that data, or nil if it is unknown. It
 // always reports true, which lets the connection stay open.
 func (s *Stream) Discarded(p []byte) bool {
@@ -125,6 +137,8 @@ func (s *Stream) Discarded(p []byte) bool {
 		s.MarkLost(p)
 	}
 	switch {
+	case s.linger == lingerForFIN:
+		s.linger = lingerOff
 	case s.linger != lingerUndecided:
 	case s.wasSentWithin(responseAge):
 		s.linger = lingerOn
@@ -140,6 +154,8 @@ func (s *Stream) LingerTime() (d time.Duration, ok bool) {
 	switch {
 	case s.linger == lingerOn:
 		d = lingerTime
+	case s.linger == lingerForFIN:
+		d = dismissalTime
 	case s.linger == lingerUndecided && s.Side() == ClientSide && s.In.Bytes == 0 && s.Out.IsEmpty():
 		d = ConnectLinger
 	}

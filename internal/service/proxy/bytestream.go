@@ -177,9 +177,17 @@ func (s *byteStream) endBoth(frame closeFrame) {
 	// Close the TCP side first: closing a WebSocket can end the session at once, and the TCP side would then get a FIN
 	// even if a reset is due.
 	for _, side := range sides {
-		if isBytes(side) {
-			tcp, losesKickedClient := streamOf(side), side != client && frame.reason == session.KickReason
-			tcp.Cut((state.resets(side == client) || tcp.HasEOF() || losesKickedClient) && !s.fin.isReceived)
+		losesKickedClient := side != client && frame.reason == session.KickReason
+		switch tcp := streamOf(side); {
+		case !isBytes(side):
+		case s.fin.isReceived:
+			tcp.Cut(false)
+		case state == streamBusy, state == streamActive, tcp.HasEOF(), losesKickedClient:
+			tcp.Cut(true)
+		case state == streamIdle && s.maySendMore(side):
+			session.Dismiss(tcp)
+		default:
+			tcp.Cut(false)
 		}
 	}
 	for _, side := range sides {

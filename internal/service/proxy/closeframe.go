@@ -25,6 +25,8 @@ var (
 	normalFrame = closeFrame{code: wsproto.CodeNormal}
 	// resetFrame stands for an end that a TCP backend has to see as a reset.
 	resetFrame = closeFrame{wsproto.CodeAbnormal, "reset"}
+	// dismissalFrame stands for an end that a TCP backend gets as [session.Dismiss] describes.
+	dismissalFrame = closeFrame{wsproto.CodeGoingAway, "dismissed"}
 )
 
 // confirms reports whether f, the close status received from ch, acknowledges our Close frame. sent is our close code.
@@ -86,18 +88,18 @@ func (t *teardown) reportFailure(frame closeFrame) {
 
 // markForced returns the Close frame to send to the backend after the client has closed with frame. If the gateway has
 // forced the client out, the backend gets 1001 in place of a regular end, which would hide that messages were dropped.
-// For the same reason, the TCP backend of a removed client is reset. So is that of a drained client which cannot be told
-// 1001, unless the reset could destroy the client's last messages.
+// For the same reason, the TCP backend of a removed client is reset. That of a drained client which cannot be told
+// 1001 is dismissed, unless a reset could destroy the client's last messages.
 func (t *teardown) markForced(client session.Channel, frame closeFrame) closeFrame {
 	isRemoved, isRegular := t.up.state == failed, session.RemovalCode(frame.code) != frame.code
 	mayLookRegular := isRegular || frame.code == wsproto.CodeAbnormal // A client that has not answered may yet read 1000.
 	isDrained := session.IsDrained(client) && t.up.state == open && t.down.state == open
 	endsWithFIN := isBytes(t.p.backend) && t.stream == nil && streamOf(client) == nil
 	switch {
-	case endsWithFIN && isRemoved && mayLookRegular:
+	case frame == resetFrame, endsWithFIN && isRemoved && mayLookRegular:
 		return resetFrame
 	case endsWithFIN && isDrained && !client.Kind().HasControlFrames() && t.p.early == nil && !session.MayBeWorking(streamOf(t.p.backend)):
-		return resetFrame
+		return dismissalFrame
 	case isRemoved && isRegular, isDrained && frame.code == wsproto.CodeNormal:
 		frame.code = wsproto.CodeGoingAway
 	}

@@ -11,10 +11,9 @@ const (
 	streamBusy streamState = iota
 	// An active stream is reset, because its reader might take a FIN for the end of the data.
 	streamActive
-	// A quiet feed has only ever trickled from its backend, if at all. The subscriber gets a FIN, and the backend is
-	// reset, so that it cannot take its next write for delivered, or an upload that has yet to begin for an empty one.
-	streamQuietFeed
-	// A stream at rest gets a FIN. It is idle, or its protocol shows a cut by itself.
+	// An idle stream gets a FIN. An end that may only have paused is dismissed; see [byteStream.maySendMore].
+	streamIdle
+	// A stream at rest gets a FIN, because its protocol shows a cut by itself, or because one direction has ended.
 	streamAtRest
 )
 
@@ -33,27 +32,29 @@ func (s *byteStream) checkState() streamState {
 	return s.idleState()
 }
 
-// idleState returns the state of a silent stream. Silence shows that an exchange is over, but a stream that has only
-// ever flowed one way may merely be paused.
+// idleState returns the state of a silent stream. One that has only ever carried an upload or a transfer, in one
+// direction, may merely be paused, and its receiver would take a FIN for the end of the file.
 func (s *byteStream) idleState() streamState {
 	if !s.isOpen() || !s.hasBackend() {
 		return streamAtRest
 	}
 	flowedUp, flowedDown := !session.WasSentNothing(s.p.backend), !session.WasSentNothing(s.p.client)
 	switch {
-	case flowedUp && flowedDown:
-		return streamAtRest
 	case isBytes(s.p.backend) && streamOf(s.p.backend).HasEOF(): // The client has its FIN, and endBoth resets the backend.
 		return streamAtRest
-	case !flowedUp && !s.traffic.hadTransfer():
-		return streamQuietFeed
+	case flowedUp && flowedDown, !flowedUp && !s.traffic.hadTransfer():
+		return streamIdle
 	}
 	return streamActive
 }
 
-// resets reports whether a drain ends the TCP connection to one side of a stream in this state with a reset.
-func (state streamState) resets(isClient bool) bool {
-	return state != streamAtRest && !(state == streamQuietFeed && isClient)
+// maySendMore reports whether one side of an idle stream has sent last, or has yet to send. The other kind of side has
+// had a reply to all that it has sent.
+func (s *byteStream) maySendMore(side session.Channel) bool {
+	if side == s.p.client {
+		return s.traffic.turn.fromClient || session.WasSentNothing(s.p.backend)
+	}
+	return !s.traffic.turn.fromClient
 }
 
 // CheckTransfer reports whether a drain should wait for the stream.

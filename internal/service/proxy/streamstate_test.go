@@ -1,7 +1,6 @@
 package proxy
 
 import (
-	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -59,38 +58,34 @@ func TestDrainEndsAStreamByItsTraffic(t *testing.T) {
 		history []any
 		want    string
 	}{
-		"a download":                     {[]any{query, download, s}, "open"},
-		"an upload":                      {[]any{upload, s}, "open"},
-		"an unanswered upload":           {[]any{upload, 4 * s}, "open"},
-		"the tail of an upload":          {[]any{upload, s, query, 4 * s}, "open"},
-		"a reply to an upload":           {[]any{upload, 4 * s, row, s}, "open"},
-		"an upload that gets no reply":   {[]any{upload, replyTime}, "reset"},
-		"a trickle after an upload":      {[]any{upload, s, query, 2 * s, query, 2 * s, query, s}, "reset"},
-		"a slow download":                {[]any{query, row, s, row}, "reset"},
-		"a slow upload":                  {[]any{query, s, query}, "reset"},
-		"a stalled download":             {[]any{download, s, download, transferPause}, "reset"},
-		"a slow download in a pause":     {[]any{row, s, row, idleTime - s}, "reset"},
-		"a half-closed client":           {[]any{query, clientCloses{}}, "reset"},
-		"a long half-closed client":      {[]any{query, clientCloses{}, 2 * idleTime}, "reset"},
-		"idle after a download":          {[]any{query, download, s, download, idleTime}, "FIN"},
-		"idle after an upload":           {[]any{upload, row, idleTime}, "FIN"},
-		"a paused one-way download":      {[]any{download, s, download, time.Hour}, "reset"},
-		"a paused upload":                {[]any{upload, time.Hour}, "reset"},
-		"a paused upload with a login":   {[]any{query, row, upload, time.Hour}, "reset"},
-		"an idle publisher with a login": {[]any{query, row, query, idleTime}, "FIN"},
-		"uploads in batches":             {[]any{upload, 3 * s, upload, transferPause}, "reset"},
-		"one burst of a logger":          {[]any{query, s}, "reset"},
-		"idle after one burst":           {[]any{query, idleTime}, "reset"},
-		"a download after one piece":     {[]any{query, row, s}, "reset"},
-		"a filter between two lines":     {[]any{query, row, s, query, row}, "reset"},
-		"a filter with a greeting":       {[]any{row, query, row, s, query, row}, "reset"},
-		"an idle filter":                 {[]any{query, row, idleTime}, "FIN"},
-		"after an answered upload":       {[]any{upload, row, transferPause}, "reset"},
-		"MySQL between two queries":      {[]any{mysqlGreeting, query, row, s, query, row}, "FIN"},
-		"PostgreSQL in a query":          {[]any{postgresStartup, row, s, query}, "FIN"},
-		"a database in a large result":   {[]any{mysqlGreeting, query, download, s}, "open"},
-		"a database after that result":   {[]any{mysqlGreeting, query, download, transferPause}, "FIN"},
-		"a greeting within a download":   {[]any{query, mysqlGreeting}, "reset"},
+		"a download":                   {[]any{query, download, s}, "open"},
+		"an upload":                    {[]any{upload, s}, "open"},
+		"an unanswered upload":         {[]any{upload, 4 * s}, "open"},
+		"the tail of an upload":        {[]any{upload, s, query, 4 * s}, "open"},
+		"a reply to an upload":         {[]any{upload, 4 * s, row, s}, "open"},
+		"an upload that gets no reply": {[]any{upload, replyTime}, "reset"},
+		"a trickle after an upload":    {[]any{upload, s, query, 2 * s, query, 2 * s, query, s}, "reset"},
+		"a slow download":              {[]any{query, row, s, row}, "reset"},
+		"a slow upload":                {[]any{query, s, query}, "reset"},
+		"a stalled download":           {[]any{download, s, download, transferPause}, "reset"},
+		"a slow download in a pause":   {[]any{row, s, row, idleTime - s}, "reset"},
+		"a half-closed client":         {[]any{query, clientCloses{}}, "reset"},
+		"a long half-closed client":    {[]any{query, clientCloses{}, 2 * idleTime}, "reset"},
+		"a paused one-way download":    {[]any{download, s, download, time.Hour}, "reset"},
+		"a paused upload":              {[]any{upload, time.Hour}, "reset"},
+		"a paused upload with a login": {[]any{query, row, upload, time.Hour}, "reset"},
+		"uploads in batches":           {[]any{upload, 3 * s, upload, transferPause}, "reset"},
+		"one burst of a logger":        {[]any{query, s}, "reset"},
+		"idle after one burst":         {[]any{query, idleTime}, "reset"},
+		"a download after one piece":   {[]any{query, row, s}, "reset"},
+		"a filter between two lines":   {[]any{query, row, s, query, row}, "reset"},
+		"a filter with a greeting":     {[]any{row, query, row, s, query, row}, "reset"},
+		"after an answered upload":     {[]any{upload, row, transferPause}, "reset"},
+		"MySQL between two queries":    {[]any{mysqlGreeting, query, row, s, query, row}, "FIN"},
+		"PostgreSQL in a query":        {[]any{postgresStartup, row, s, query}, "FIN"},
+		"a database in a large result": {[]any{mysqlGreeting, query, download, s}, "open"},
+		"a database after that result": {[]any{mysqlGreeting, query, download, transferPause}, "FIN"},
+		"a greeting within a download": {[]any{query, mysqlGreeting}, "reset"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			r, near, far := connectedStream(t)
@@ -109,21 +104,43 @@ func TestDrainEndsAStreamByItsTraffic(t *testing.T) {
 	}
 }
 
-func TestCutOfASilentOneWayStreamResetsItsSender(t *testing.T) {
-	for name, cut := range map[string]func(session.Session){
+func TestCutOfASilentStream(t *testing.T) {
+	const (
+		query, row       = clientSends(100), backendSends(100)
+		upload, download = clientSends(transferBytes), backendSends(transferBytes)
+		dismissed        = "FIN, reset"
+	)
+	cuts := map[string]func(session.Session){
 		"a drain":           func(c session.Session) { c.Worker().CloseSome(1, wsproto.CodeGoingAway) },
 		"a deadline":        func(c session.Session) { session.CloseNow(c, wsproto.CodeGoingAway) },
 		"a kick":            func(c session.Session) { c.Worker().Kill(c, wsproto.CodeNormal) },
 		"a removed service": func(c session.Session) { session.Revoke(c, session.ByServer, wsproto.CodeGoingAway, "") },
+	}
+	for name, tt := range map[string]struct {
+		history         []any
+		client, backend string
+	}{
+		"half of a file":           {[]any{query}, "reset", "reset"},
+		"an unused stream":         {nil, dismissed, dismissed},
+		"a feed":                   {[]any{row}, dismissed, dismissed},
+		"an answered query":        {[]any{query, row}, "FIN", dismissed},
+		"a download":               {[]any{query, download, time.Second, download}, "FIN", dismissed},
+		"an answered upload":       {[]any{upload, row}, "FIN", dismissed},
+		"a publisher with a login": {[]any{query, row, query}, dismissed, "FIN"},
+		"a database":               {[]any{mysqlGreeting, query, row}, "FIN", "FIN"},
 	} {
-		for step, clientEnd := range map[any]string{clientSays("half of a file"): "reset", backendSays("news"): "FIN", time.Second: "FIN"} {
-			t.Run(fmt.Sprint(name, "/", step), func(t *testing.T) {
+		for cause, cut := range cuts {
+			t.Run(name+"/"+cause, func(t *testing.T) {
 				r, near, far := connectedStream(t)
-				r.playStream(near, far, []any{step, time.Minute})
+				r.playStream(near, far, append(tt.history, idleTime))
 				cut(near.Handler.(*session.Stream))
 				r.l.Settle()
-				wantEnd(t, "client", near, clientEnd)
-				wantEnd(t, "backend", far, "reset")
+				wantEnd(t, "client", near, tt.client)
+				if cause == "a kick" {
+					wantEnd(t, "backend", far, "reset")
+				} else {
+					wantEnd(t, "backend", far, tt.backend)
+				}
 			})
 		}
 	}
@@ -240,8 +257,8 @@ func TestSnapshotKeepsTheStateOfAStream(t *testing.T) {
 		{streamActive, []any{clientSends(1), time.Minute}},
 		{streamActive, []any{backendSends(1), clientSends(transferBytes), time.Minute}},
 		{streamActive, []any{backendSends(transferBytes), time.Minute}},
-		{streamQuietFeed, []any{backendSends(1), time.Minute}},
-		{streamAtRest, []any{clientSends(1), backendSends(transferBytes), time.Minute}},
+		{streamIdle, []any{backendSends(1), time.Minute}},
+		{streamIdle, []any{clientSends(1), backendSends(transferBytes), time.Minute}},
 		{streamAtRest, []any{mysqlGreeting, clientSends(1)}},
 	} {
 		r, near, far := connectedStream(t)

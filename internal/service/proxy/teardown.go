@@ -220,6 +220,9 @@ func (t *teardown) closeBackend() {
 	p, frame := t.p, t.up.frame
 	switch {
 	case !isBytes(p.backend) || frame == resetFrame:
+	case frame == dismissalFrame:
+		session.Dismiss(streamOf(p.backend))
+		return
 	case t.isKick(frame):
 		frame = resetFrame
 	default: // A TCP backend gets a FIN even if its WebSocket client has sent no Close frame.
