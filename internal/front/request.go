@@ -251,13 +251,13 @@ func newRequestID() string {
 	return string(text[:])
 }
 
-// dropUntrustedForwarding removes the headers by which a proxy describes its client, unless the sender is a trusted
-// proxy, an authenticated member, or a gateway at the other end of a tunnel. It must run before the gateway adds headers
-// of its own, since an authentication server may name the user in X-Forwarded-User.
+// dropUntrustedForwarding removes the headers by which a proxy describes its client, unless the sender may do so.
+// It must run before the gateway adds headers of its own, since an authentication server may name the user in
+// X-Forwarded-User.
 func (req *request) dropUntrustedForwarding() {
 	fields := req.Head.Headers()
 	isClaim := func(f http1.Field) bool { return headers.DescribesClient(f.Name) }
-	if !slices.ContainsFunc(fields, isClaim) || req.route.Request.BehindGateway || req.IsTrusted() {
+	if !slices.ContainsFunc(fields, isClaim) || req.mayDescribeClient() {
 		return
 	}
 	req.ClaimsProxy, req.ClaimsPrefix = true, req.Head.Count(headers.ForwardedPrefix) > 0
@@ -265,10 +265,16 @@ func (req *request) dropUntrustedForwarding() {
 	req.Head.SetHeaders(req.Fields)
 }
 
+// mayDescribeClient reports whether the sender is a trusted proxy, an authenticated member, or a service at the other
+// end of a tunnel or a pipe.
+func (req *request) mayDescribeClient() bool {
+	return req.route.Request.BehindGateway || req.IsTrusted()
+}
+
 // isUntrustedClaim reports whether the header with that name is one that dropUntrustedForwarding would have removed. It
 // is for a request whose headers have already been prepared.
 func (req *request) isUntrustedClaim(name []byte) bool {
-	if !headers.DescribesClient(name) || req.IsTrusted() {
+	if !headers.DescribesClient(name) || req.mayDescribeClient() {
 		return false
 	}
 	auth := req.route.ForwardAuth

@@ -16,6 +16,7 @@ import (
 	"github.com/kzfast/kzfast/conf"
 	"github.com/kzfast/kzfast/internal/gateway/check"
 	"github.com/kzfast/kzfast/internal/httpproto/headers"
+	"github.com/kzfast/kzfast/internal/testutil/freeport"
 	"github.com/kzfast/kzfast/internal/testutil/testkit"
 )
 
@@ -203,6 +204,46 @@ func TestOuterGatewayThatHasReadTheRequestIsBelieved(t *testing.T) {
 					t.Errorf("%s by a %s: want %q in\n%s", scheme, by, want, got)
 				}
 			}
+		}
+	}
+}
+
+func TestRelayKeepsTheHeadersOfTheServiceInFront(t *testing.T) {
+	t.Parallel()
+	back, j := startJudge(t)
+	p, at := &pair{t: t, ips: [2]string{"127.0.67.21", "127.0.67.22"}, port: freeport.New(t)}, localAddr(t)
+	gossip, key := freeport.New(t), "<kz:key-file>"+tempFileWith(t, "cluster.key", conf.NewKeyFile())+"</kz:key-file>"
+	public := fmt.Sprintf("ws://balancer.example.com:%d/chat", p.port)
+	member := func(i int, balancerOptions, rest string) *Gateway {
+		return startWithoutNamespace(t, clusterOf(p.ips[i], gossip, key, hostPort(p.ips[0], gossip))+rest+
+			"<service><name>balancer</name><accept>"+public+"</accept><type>balancer</type>"+
+			properties("<kz:balancer.mode>relay</kz:balancer.mode>")+acceptOptions(balancerOptions)+"</service>")
+	}
+	const pipe = "<http.transport>pipe://balancer</http.transport>"
+	p.gs[0] = member(0, pipe, webSocketProxy("front", "ws://"+at+"/chat", public, acceptOptions("<kz:trusted.proxies>127.0.0.1</kz:trusted.proxies>")+connectingBy(pipe)))
+	inner := hostPort(p.ips[1], p.port)
+	p.gs[1] = member(1, "<ws.bind>"+inner+"</ws.bind>", webSocketProxy("chat", "ws://"+inner+"/inner", "ws://"+back+"/", "<balance>"+public+"</balance>"))
+	p.eventuallyOffers(0, 1)
+	if got := describedIn(j.reach(t, at, "/chat", with(upgradeHeaders, "X-Forwarded-User: joe")...)); !strings.Contains(got, "X-Forwarded-User: joe\n") {
+		t.Errorf("the client is described by\n%s", got)
+	}
+}
+
+func TestClientGetsItsFirstSubprotocolThroughTunnelsAndPipes(t *testing.T) {
+	t.Parallel()
+	back, _ := startJudge(t) // It selects no subprotocol.
+	for _, by := range []string{"pipe", "tunnel"} {
+		at := localAddr(t)
+		startTwoHops(t, by,
+			func(options string) string {
+				return webSocketProxy("outer", "ws://"+at+"/chat", "ws://office/chat", options)
+			},
+			func(options string) string {
+				return webSocketProxy("inner", "ws://office/chat", "ws://"+back+"/", options)
+			})
+		r := get(t, at, "/chat", at, with(upgradeHeaders, "Sec-WebSocket-Protocol: chat, other")...)
+		if got := r.Header.Get("Sec-WebSocket-Protocol"); got != "chat" {
+			t.Errorf("by a %s, the client gets %s with the subprotocol %q", by, r.Status, got)
 		}
 	}
 }

@@ -140,7 +140,8 @@ func (p *pair) HandshakeAccepted(r *http1.Response, protocol string) {
 	*a = session.HandshakeResponse{Status: http.StatusSwitchingProtocols, Protocol: protocol, Begun: p}
 	if p.handshake.forwards {
 		a.Fields = p.responseFields(r)
-	} else if protocol == "" {
+	}
+	if protocol == "" && (!p.handshake.forwards || p.s.o.Forwarding.NoOrigin) {
 		a.Protocol = p.handshake.firstProtocol() // Browsers fail the connection if none of their subprotocols is chosen.
 	}
 	p.handshake.response = a
