@@ -2,12 +2,14 @@ package gateway
 
 import (
 	"bufio"
+	"errors"
 	"fmt"
 	"io"
 	"net"
 	"net/http"
 	"strings"
 	"sync"
+	"syscall"
 	"testing"
 	"time"
 )
@@ -80,6 +82,9 @@ func TestWhatEndsASessionEndsAWaitingHandshake(t *testing.T) {
 				tt.happen(t, c)
 				// The backend stays silent, so only the gateway can end the wait.
 				r, err := http.ReadResponse(c.in, nil)
+				if name == "drain" && kind == httpProxyKind && errors.Is(err, syscall.ECONNRESET) {
+					return // The deadline of a drain cuts any request that an http.proxy has in flight.
+				}
 				if err != nil || r.StatusCode != tt.status {
 					t.Errorf("got %+v, %v; want status %d", r, err, tt.status)
 				}
