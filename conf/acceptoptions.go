@@ -1,7 +1,6 @@
 package conf
 
 import (
-	"maps"
 	"net/netip"
 	"slices"
 	"strings"
@@ -165,7 +164,7 @@ func (l *loader) acceptOptions(n *node, s settings, o *AcceptOptions) {
 	if s.overrides("kz:http.uri.max") && o.URIMax >= o.HeaderMax {
 		l.errorf(s.pos("kz:http.uri.max"), "KZ-16", "%s: <kz:http.uri.max> of %d bytes does not fit into <kz:http.header.max> of %d bytes, which includes the URI; raise that too", l.service(n), o.URIMax, o.HeaderMax)
 	}
-	if r := s.nodes["http.realm"]; r != nil && n.one("realm-name") != nil {
+	if r := s.node("http.realm"); r != nil && n.one("realm-name") != nil {
 		l.errorf(r.pos, "O-5", "%s: <http.realm> %q and <realm-name> %q exclude each other; keep realm-name", l.service(n), shown(r.text), shown(n.one("realm-name").text))
 	} else if r != nil {
 		for _, name := range strings.Fields(r.text) {
@@ -209,12 +208,12 @@ func (l *loader) binds(n *node, s settings) map[string]Bind {
 			used = append(used, bindLayers[canonicalScheme(schemeOf(a.text))]...)
 		}
 	}
-	for _, tag := range slices.Sorted(maps.Keys(s.nodes)) {
+	for _, tag := range s.tags() {
 		scheme, isBind := strings.CutSuffix(tag, ".bind")
 		if !isBind {
 			continue
 		}
-		c := s.nodes[tag]
+		c := s.node(tag)
 		if b, err := parseBind(tag, c.text); err == nil {
 			binds[scheme] = b
 		}

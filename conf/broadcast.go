@@ -46,7 +46,7 @@ var broadcastType = &serviceType{
 }
 
 func (l *loader) checkBroadcast(n *node, s *Service, p settings) {
-	if c := p.nodes["accept"]; c != nil {
+	if c := p.node("accept"); c != nil {
 		switch u, ok := l.serviceURI(n, c, l.typeOf(n)); {
 		case ok && u.Scheme != "udp":
 			l.errorf(c.pos, "KZ-3", "%s: a backend cannot connect to %s; put the backend's own address in <connect>", l.service(n), u)

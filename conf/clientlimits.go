@@ -169,12 +169,12 @@ func (l *loader) clientLimits(n *node, s settings, o *ClientLimits) {
 		o.Places[e.Name] = s.pos(e.Name)
 	}
 	warn := func(tag, why string) {
-		if c := s.nodes[tag]; c != nil && c.parent.parent == n && !isUnlimited(c.text) {
+		if c := s.node(tag); c != nil && c.parent.parent == n && !isUnlimited(c.text) {
 			l.warnf(c.pos, "KZ-16", "%s: <%s> %s", l.service(n), tag, why)
 		}
 	}
 	for _, tag := range []string{"kz:client.allow", "kz:client.deny"} {
-		if c := s.nodes[tag]; c != nil {
+		if c := s.node(tag); c != nil {
 			if p, found := withHostBits(c.text); found {
 				warn(tag, fmt.Sprintf("has %s, which covers all of %s; write that, or %s for the one address", p, p.Masked(), p.Addr()))
 			}

@@ -81,7 +81,7 @@ func (l *loader) checkDirectory(n *node, s *Service, p settings) {
 	d := s.Directory
 	d.ErrorPages = filepath.Dir(l.cfg.WebDir)
 	if p.has("directory") {
-		d.Directory = l.webPath(n, p.nodes["directory"], l.cfg.WebDir, d.BesideFile)
+		d.Directory = l.webPath(n, p.node("directory"), l.cfg.WebDir, d.BesideFile)
 		if written := p.text("directory"); d.Directory != l.cfg.WebDir && !holdsCommandCenter(n) {
 			l.cfg.rootedDirs = append(l.cfg.rootedDirs, writtenPath{s, written, p.pos("directory")})
 		}
@@ -89,7 +89,7 @@ func (l *loader) checkDirectory(n *node, s *Service, p settings) {
 	l.checkFallback(n, s, p)
 	d.Response = l.headerChanges(n, responseSet, responseRemove, nil)
 	if p.has("error-pages-directory") {
-		d.ErrorPages = l.webPath(n, p.nodes["error-pages-directory"], d.ErrorPages, d.BesideFile)
+		d.ErrorPages = l.webPath(n, p.node("error-pages-directory"), d.ErrorPages, d.BesideFile)
 	}
 	if strings.ContainsAny(d.WelcomeFile, "/\\:;") || d.WelcomeFile == ".." {
 		l.errorf(p.pos("welcome-file"), "S-10", "%s: <welcome-file> %q is not a file name; write the name without a directory, such as index.html, or serve a single file with an http.response and <kz:body.file>", l.service(n), shown(d.WelcomeFile))

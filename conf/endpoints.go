@@ -182,7 +182,7 @@ func (l *loader) mergeTLS(g *endpointBuilder, n *node, o settings, c Carrier) {
 func elementsByName(n *node, o settings) map[string]*node {
 	all := slices.Concat(n.all(strings.TrimSuffix(o.block.name, "-options")), n.one("properties").all("connect"))
 	for _, layer := range layers {
-		all = append(all, o.nodes[layer+".transport"])
+		all = append(all, o.node(layer+".transport"))
 	}
 	byName := make(map[string]*node)
 	for _, c := range slices.Backward(all) { // the first one wins

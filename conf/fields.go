@@ -59,7 +59,8 @@ func (f *fields) add(b *block, in reflect.Type, at []int) {
 func (s settings) fill(model any) {
 	to := reflect.ValueOf(model).Elem()
 	to.Set(s.block.fields.defaults)
-	for tag, n := range s.nodes {
+	for _, n := range s.nodes {
+		tag := n.entry.canonical()
 		for _, f := range s.block.fields.byTag[tag] {
 			if s.overrides(tag) {
 				f.set(to, n.text)

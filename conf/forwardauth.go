@@ -61,8 +61,8 @@ func (l *loader) resolveForwardAuth(n *node, s *Service) {
 	o, f := l.acceptSettings(n), &s.ForwardAuth
 	names, _ := parseCSV(o.text(forwardAuthHeaders))
 	for _, name := range names {
-		l.warnOfKeywordAsName(o.nodes[forwardAuthHeaders], name, none)
-		if name != none && l.checkHeaderName(n, o.nodes[forwardAuthHeaders], name, nil) {
+		l.warnOfKeywordAsName(o.node(forwardAuthHeaders), name, none)
+		if name != none && l.checkHeaderName(n, o.node(forwardAuthHeaders), name, nil) {
 			f.Headers = append(f.Headers, name)
 		}
 	}

@@ -36,7 +36,7 @@ func unescaped(s string) string {
 
 // checkProxyURL never quotes the value, because a password could be anywhere in it.
 func (l *loader) checkProxyURL(n *node, o settings) {
-	if c := o.nodes["kz:reverse.proxy"]; c != nil && parseProxy(c.text) == nil {
+	if c := o.node("kz:reverse.proxy"); c != nil && parseProxy(c.text) == nil {
 		c.bad = true
 		l.errorf(c.pos, "KZ-23", "%s: <kz:reverse.proxy> is not the URL of an HTTP proxy; write http://host:port, with user:password@ before the host if the proxy requires it", l.service(n))
 	}
@@ -44,7 +44,7 @@ func (l *loader) checkProxyURL(n *node, o settings) {
 
 // mergeProxy sets an endpoint's proxy from the services that configure one, which must agree.
 func (l *loader) mergeProxy(g *endpointBuilder, n *node, o settings) {
-	c := o.nodes["kz:reverse.proxy"]
+	c := o.node("kz:reverse.proxy")
 	switch {
 	case c == nil:
 	case g.proxy == nil:

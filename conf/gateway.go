@@ -106,7 +106,7 @@ func (l *loader) resolveGateway() {
 		g.AccessLog = ""
 	case "stdout":
 	default:
-		l.warnOfLogTarget(s.nodes["kz:access.log"])
+		l.warnOfLogTarget(s.node("kz:access.log"))
 		l.locate(&g.AccessLog)
 	}
 	l.locate(&g.BridgeDirectory, &g.Operators.Socket, &g.Operators.TokenFile)

@@ -83,7 +83,7 @@ func (l *loader) checkSourceHeader(n *node, p settings, tag, example, carries st
 		l.errorf(p.pos(tag), "E-4", "%s: <%s> %q is not a header name; write the name alone, such as %s", l.service(n), tag, shown(name), example)
 	case slices.Contains(switchWords, strings.ToLower(name)):
 		l.errorf(p.pos(tag), "E-4", "%s: <%s> takes a header name, not %s; write one such as %s, or none", l.service(n), tag, name, example)
-	case l.checkHeaderName(n, p.nodes[tag], name, taken):
+	case l.checkHeaderName(n, p.node(tag), name, taken):
 		taken[foldHeader(name)] = carries
 	}
 }

@@ -2,6 +2,7 @@ package conf
 
 import (
 	"cmp"
+	"reflect"
 	"slices"
 	"strings"
 	"time"
@@ -47,6 +48,21 @@ func (s *Service) BackendTLSTimeout() time.Duration {
 		return p.ConnectTimeout
 	}
 	return 0
+}
+
+// shareEqualProperties lets successive http.proxy services with equal properties use one copy of them. They take almost
+// a kilobyte, and the routes of a large configuration mostly differ only in their URIs.
+func shareEqualProperties(services []*Service) {
+	var previous *HTTPProxyProperties
+	for _, s := range services {
+		if s.HTTPProxy == nil {
+			continue
+		}
+		if reflect.DeepEqual(s.HTTPProxy, previous) {
+			s.HTTPProxy = previous
+		}
+		previous = s.HTTPProxy
+	}
 }
 
 // InjectsForwarded reports whether backends get forwarding headers from this gateway.

@@ -34,7 +34,7 @@ func (l *loader) checkFixedResponse(n *node, s *Service, p settings) {
 	case p.has("kz:body"):
 		r.Content = *newContent("text/plain", []byte(dedent(p.text("kz:body"))))
 	case p.has("kz:body.file"):
-		if content := l.readContent(n, p.nodes["kz:body.file"], p.text("kz:body.file")); content != nil {
+		if content := l.readContent(n, p.node("kz:body.file"), p.text("kz:body.file")); content != nil {
 			r.Content = *content
 		}
 	}

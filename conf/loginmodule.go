@@ -161,7 +161,7 @@ func moduleOptions(n *node, m *LoginModule) settings {
 
 func (l *loader) resolveFileModule(n *node, m *LoginModule) {
 	s := settingsOf(moduleOptionBlocks["file"], n.one("options"))
-	if o := s.nodes["file"]; o != nil && o.name == "filename" {
+	if o := s.node("file"); o != nil && o.name == "filename" {
 		l.warnf(o.pos, "KZ-5", "<filename> is read as <file>; rename it")
 	}
 	if !s.has("file") {

@@ -29,7 +29,7 @@ var protections = []protection{
 
 // writtenIn returns the element of a service or of service-defaults that imposes r, or nil.
 func (r protection) writtenIn(n *node) *node {
-	c := settingsOf(r.block, n.one(r.block.name)).nodes[r.tag]
+	c := settingsOf(r.block, n.one(r.block.name)).node(r.tag)
 	if c == nil || c.text == anyGateway || r.tag == "ssl.verify-client" && !strings.EqualFold(c.text, "required") {
 		return nil
 	}

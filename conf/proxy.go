@@ -116,7 +116,7 @@ func (l *loader) checkClientRequest(n *node, s *Service) {
 
 // connectInProperties adds a backend that is named in the old form.
 func (l *loader) connectInProperties(n *node, s *Service, p settings) {
-	if c := p.nodes["connect"]; c != nil {
+	if c := p.node("connect"); c != nil {
 		if u, ok := l.serviceURI(n, c, l.typeOf(n)); ok && !slices.Contains(s.Connects, u) {
 			l.carried(n, c, s.ConnectOptions.Transports, u)
 			s.Connects = append(s.Connects, u)

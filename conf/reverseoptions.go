@@ -3,7 +3,6 @@ package conf
 import (
 	"cmp"
 	"crypto/tls"
-	"maps"
 	"slices"
 	"strings"
 )
@@ -46,17 +45,17 @@ func reverseOnly(b *block, tag string) bool {
 }
 
 // own reports whether an option is set in the service itself rather than in service-defaults.
-func (s settings) own(n *node, tag string) bool { return s.has(tag) && s.nodes[tag].parent.parent == n }
+func (s settings) own(n *node, tag string) bool { return s.has(tag) && s.node(tag).parent.parent == n }
 
 // checkReverseAlone finds transport options that conflict with kz:reverse.
 func (l *loader) checkReverseAlone(n *node, s settings) {
 	if !s.has("kz:reverse") {
 		return
 	}
-	for _, tag := range slices.Sorted(maps.Keys(s.nodes)) {
+	for _, tag := range s.tags() {
 		socks := tag == "socks.mode" || tag == "socks.transport" // in service-defaults they may be meant for other services
 		if socks && s.own(n, tag) || !socks && strings.HasSuffix(tag, ".transport") {
-			l.errorf(s.pos(tag), "KZ-23", "%s: <%s> cannot be used with <kz:reverse> (%s), which already defines how the two gateways connect; remove one of the two", l.service(n), s.nodes[tag].tag(), s.pos("kz:reverse").from(s.pos(tag)))
+			l.errorf(s.pos(tag), "KZ-23", "%s: <%s> cannot be used with <kz:reverse> (%s), which already defines how the two gateways connect; remove one of the two", l.service(n), s.node(tag).tag(), s.pos("kz:reverse").from(s.pos(tag)))
 		}
 	}
 }
@@ -78,8 +77,8 @@ func (l *loader) checkUnusedReverse(n *node, s settings, t Transports, all []URI
 			return
 		}
 	}
-	for _, tag := range slices.Sorted(maps.Keys(s.nodes)) {
-		c := s.nodes[tag]
+	for _, tag := range s.tags() {
+		c := s.node(tag)
 		switch {
 		case !s.own(n, tag) || !reverseOnly(s.block, tag) || s.block.row(tag).State != Served || c.parent.spoilt("kz:reverse"):
 			continue
@@ -98,8 +97,8 @@ func (l *loader) checkUnusedReverse(n *node, s settings, t Transports, all []URI
 func (l *loader) checkUnusedReverseDefaults() {
 	for _, b := range []*block{acceptBlock, connectBlock} {
 		s := settingsOf(b, l.defaults.one(b.name))
-		for _, tag := range slices.Sorted(maps.Keys(s.nodes)) {
-			c := s.nodes[tag]
+		for _, tag := range s.tags() {
+			c := s.node(tag)
 			if (reverseOnly(b, tag) || strings.HasPrefix(schemeOf(c.text), "socks")) && b.row(tag).State == Served && !l.reversing[b] && !l.unsure {
 				l.warnf(c.pos, "KZ-23", "<%s> of <service-defaults> has no effect, no %s is reversed; add <kz:reverse> to a service, or put the layer of its URI on socks://, or remove the option", c.tag(), strings.TrimSuffix(b.name, "-options"))
 				break
@@ -124,7 +123,7 @@ func (l *loader) endpointTLS(n *node, s settings, c Carrier) (o TLSOptions, from
 	o.Groups, _ = s.value(groups).([]tls.CurveID)
 	l.checkTLSVersions(n, s, protocols, &o)
 	l.checkTLSGroups(n, s, groups, o)
-	return o, cmp.Or(s.nodes[ciphers], s.nodes[protocols], s.nodes[groups])
+	return o, cmp.Or(s.node(ciphers), s.node(protocols), s.node(groups))
 }
 
 // reverseKeys reads the file that kz:reverse.key names, and caches it.

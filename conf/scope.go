@@ -2,7 +2,6 @@ package conf
 
 import (
 	"cmp"
-	"maps"
 	"slices"
 	"strings"
 )
@@ -112,12 +111,11 @@ func (l *loader) checkScopesOfDefaults() {
 
 // inOrder returns the elements as they stand in the file.
 func (s settings) inOrder() []*node {
-	if len(s.nodes) == 0 {
-		return nil
-	}
-	return slices.SortedFunc(maps.Values(s.nodes), func(a, b *node) int {
+	list := slices.Clone(s.nodes)
+	slices.SortFunc(list, func(a, b *node) int {
 		return cmp.Or(strings.Compare(a.pos.File, b.pos.File), a.pos.Line-b.pos.Line, a.pos.Col-b.pos.Col)
 	})
+	return list
 }
 
 // failedIn reports whether an error has been found inside an element.

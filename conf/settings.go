@@ -1,12 +1,15 @@
 package conf
 
-import "strconv"
+import (
+	"slices"
+	"strconv"
+)
 
 // settings are the simple elements of a block by canonical tag, over the
 // defaults of the registry.
 type settings struct {
 	block *block
-	nodes map[string]*node // nil if there are none
+	nodes []*node // one for each tag; a block has so few that a map would be slower, and is read many times for each service
 }
 
 // settingsOf reads blocks in rising precedence; nil blocks are skipped.
@@ -20,19 +23,42 @@ func settingsOf(b *block, from ...*node) settings {
 			if c.entry == nil || c.bad {
 				continue
 			}
-			if s.nodes == nil {
-				s.nodes = make(map[string]*node)
+			if i := s.index(c.entry.canonical()); i >= 0 {
+				s.nodes[i] = c
+			} else {
+				s.nodes = append(s.nodes, c)
 			}
-			s.nodes[c.entry.canonical()] = c
 		}
 	}
 	return s
 }
 
-func (s settings) has(tag string) bool { return s.nodes[tag] != nil }
+func (s settings) index(tag string) int {
+	return slices.IndexFunc(s.nodes, func(n *node) bool { return n.entry.canonical() == tag })
+}
+
+// node returns the element of an option, or nil if it is not written.
+func (s settings) node(tag string) *node {
+	if i := s.index(tag); i >= 0 {
+		return s.nodes[i]
+	}
+	return nil
+}
+
+// tags returns the sorted tags of the options that are written.
+func (s settings) tags() []string {
+	tags := make([]string, len(s.nodes))
+	for i, n := range s.nodes {
+		tags[i] = n.entry.canonical()
+	}
+	slices.Sort(tags)
+	return tags
+}
+
+func (s settings) has(tag string) bool { return s.index(tag) >= 0 }
 
 func (s settings) text(tag string) string {
-	if n := s.nodes[tag]; n != nil {
+	if n := s.node(tag); n != nil {
 		return n.text
 	}
 	if e := s.block.row(tag); e != nil {
@@ -57,7 +83,7 @@ func (s settings) value(tag string) any {
 
 // pos is where a setting stands, for messages; the zero Pos for a default.
 func (s settings) pos(tag string) Pos {
-	if n := s.nodes[tag]; n != nil {
+	if n := s.node(tag); n != nil {
 		return n.pos
 	}
 	return Pos{}
