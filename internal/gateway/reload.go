@@ -68,8 +68,9 @@ func (r *Reload) Commit(number int64) (*Gateway, error) {
 	g := r.next
 	g.management.Changes.Lock() // Operators' commands wait, and then go to the new generation.
 	defer g.management.Changes.Unlock()
-	removed, abandoned := dryrun.Removals(r.old.forDryRun().Plan(), g.forDryRun().Plan())
-	result, err := r.commit()
+	plan := g.forDryRun().Plan()
+	removed, abandoned := dryrun.Removals(r.old.forDryRun().Plan(), plan)
+	result, err := r.commit(plan)
 	if err != nil {
 		r.Discard()
 		return nil, err
@@ -81,9 +82,9 @@ func (r *Reload) Commit(number int64) (*Gateway, error) {
 	return g, nil
 }
 
-func (r *Reload) commit() (api.Reload, error) {
+func (r *Reload) commit(plan *dryrun.Plan) (api.Reload, error) {
 	old, g := r.old, r.next
-	if err := old.forDryRun().CheckCertificates(g.forDryRun().Plan()); err != nil {
+	if err := old.forDryRun().CheckCertificates(plan); err != nil {
 		return api.Reload{}, err
 	}
 	g.process.Began, g.process.Loaded, g.process.Reloads = old.process.Began, time.Now(), old.process.Reloads+1

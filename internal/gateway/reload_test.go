@@ -345,13 +345,13 @@ func TestOldGenerationsAreFreed(t *testing.T) {
 	reloadAndWait := func(times int) (goroutines, files int) {
 		for range times {
 			generations = append(generations, weak.Make(g.Gateway))
-			g.reload(config)
 			configs = append(configs, weak.Make(g.cfg))
+			g.reload(config)
 		}
 		eventually(t, "the collector has freed all old generations", func() bool {
 			runtime.GC()
 			for i, old := range generations {
-				if old.Value() != nil || i > 0 && configs[i-1].Value() != nil {
+				if old.Value() != nil || configs[i].Value() != nil {
 					return false
 				}
 			}

@@ -20,29 +20,42 @@ func (v *series) snapshot(m *Metric) KeptSeries {
 	return KeptSeries{Metric: m.Name, Labels: slices.Clone(v.labels), Value: v.value, Counts: slices.Clone(v.counts), Sum: v.sum}
 }
 
-// Read returns the sources' counters and histograms, except for transient metrics and counters that are 0.
+// Read returns the sources' counters and histograms, except for transient metrics and those that are 0.
 func Read(sources ...Source) (list []KeptSeries) {
-	s := gather([]Source{func(e Emitter) {
-		for _, source := range sources {
-			source(nonZero{e})
-		}
-	}})
+	s := gatherIf(sources, func(m *Metric, _ []string, isZero bool) bool { return m.Type != Gauge && !m.transient && !isZero })
 	for _, m := range All {
 		for _, v := range s.series[m] {
-			if m.Type != Gauge && !m.transient {
-				list = append(list, v.snapshot(m))
-			}
+			list = append(list, v.snapshot(m))
 		}
 	}
 	return list
 }
 
-// nonZero is an Emitter that drops values of 0, which make up most of a large configuration's series.
-type nonZero struct{ Emitter }
+// gatherIf is [gather] for the values that keep accepts. Most series of a large configuration are 0, and of no use to a
+// baseline.
+func gatherIf(sources []Source, keep func(m *Metric, labels []string, isZero bool) bool) *scrape {
+	return gather([]Source{func(e Emitter) {
+		for _, source := range sources {
+			source(filter{e, keep})
+		}
+	}})
+}
 
-func (e nonZero) Value(m *Metric, v float64, labels ...string) {
-	if v != 0 {
-		e.Emitter.Value(m, v, labels...)
+// A filter is an Emitter that passes on only the values that keep accepts.
+type filter struct {
+	to   Emitter
+	keep func(m *Metric, labels []string, isZero bool) bool
+}
+
+func (f filter) Value(m *Metric, v float64, labels ...string) {
+	if f.keep(m, labels, v == 0) {
+		f.to.Value(m, v, labels...)
+	}
+}
+
+func (f filter) Histogram(m *Metric, counts []uint64, sum float64, labels ...string) {
+	if f.keep(m, labels, (&series{counts: counts, sum: sum}).isZero()) {
+		f.to.Histogram(m, counts, sum, labels...)
 	}
 }
 
@@ -66,8 +79,16 @@ const maxOrphans = 2000
 // appears to drop. before must be the result of reading the previous sources together with b.
 func (b *Baseline) Next(before []KeptSeries, sources ...Source) *Baseline {
 	b = cmp.Or(b, new(Baseline))
-	next, live := &Baseline{epoch: b.epoch + 1}, gather(sources)
-	metrics, orphanedIn := metricsByName(), make(map[[2]string]int)
+	next, metrics, orphanedIn := &Baseline{epoch: b.epoch + 1}, metricsByName(), make(map[[2]string]int)
+	wanted := newScrape()
+	for _, k := range before {
+		if m := metrics[k.Metric]; k.fits(m) {
+			wanted.Value(m, 0, k.Labels...)
+		}
+	}
+	live := gatherIf(sources, func(m *Metric, labels []string, _ bool) bool {
+		return wanted.series[m] != nil && wanted.find(wanted.series[m], toValidUTF8(labels)) != nil
+	})
 	for _, s := range b.series {
 		orphanedIn[s.key()] = s.orphanedIn
 	}

@@ -34,7 +34,9 @@ type entry struct {
 }
 
 // NewScope returns the scope of a configuration that is about to be built.
-func (r *Registry) NewScope() *Scope { return &Scope{registry: r, objects: make(map[entry]any)} }
+func (r *Registry) NewScope() *Scope {
+	return &Scope{registry: r, objects: make(map[entry]any, r.Len())}
+}
 
 // Len returns the number of objects of the running configuration.
 func (r *Registry) Len() int {

@@ -36,6 +36,7 @@ type Server struct {
 	Changes  sync.RWMutex  // Changes is read-locked by each command that changes state, and locked by a reload.
 
 	o              Options
+	resolver       conf.Resolver
 	listeners      inherit.Listeners
 	hadSocket      bool // The previous process had an admin socket.
 	centerRequests centerRequests
@@ -43,7 +44,9 @@ type Server struct {
 
 // New returns a server that does not listen yet.
 func New(o Options) *Server {
-	m := &Server{o: o}
+	m := &Server{o: o, resolver: o.Config.Resolver()}
+	// The server outlives the configuration, whose services can take a lot of memory.
+	m.o.Config = &conf.Config{File: o.Config.File, Cluster: o.Config.Cluster, Gateway: o.Config.Gateway}
 	m.AllowCenterRequests()
 	return m
 }
@@ -132,7 +135,7 @@ func (m *Server) open(b conf.Bind, served map[netip.AddrPort]bool, serve func(ne
 	if b.Port == 0 {
 		return nil
 	}
-	addrs, err := b.Resolve(m.o.Config.Resolver())
+	addrs, err := b.Resolve(m.resolver)
 	if err != nil {
 		return fmt.Errorf("<%s>: %w", b.Option, err)
 	}

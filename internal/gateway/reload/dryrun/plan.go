@@ -67,7 +67,7 @@ type ServicePlan struct {
 // Plan describes the services, addresses and certificates of g, which need not be running.
 func (g *Generation) Plan() *Plan {
 	o := &Plan{Release: g.Release, Config: g.Config.Files(), Realms: reload.RealmsOf(g.Config), Reads: formats.State.Reads}
-	o.ConfigWarnings = g.Config.Warnings()
+	o.ConfigWarnings, o.Services = g.Config.Warnings(), slices.Grow(o.Services, len(g.Services.All()))
 	for _, s := range g.Services.All() {
 		about := ServicePlan{Name: s.Config.Name, Type: s.Config.Type}
 		about.Allow, about.Deny = s.Config.AcceptOptions.Clients.Allow, s.Config.AcceptOptions.Clients.Deny
