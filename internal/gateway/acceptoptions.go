@@ -36,6 +36,7 @@ func (g builder) routeFor(c *conf.Service, a *conf.Accept) (*front.Route, error)
 	}
 	g.services.byAccept[a] = r
 	s.routes = append(s.routes, r)
+	g.services.status.addRoute(c, r.State)
 	return r, nil
 }
 

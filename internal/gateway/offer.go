@@ -70,11 +70,9 @@ func (l *services) outcomes() map[string]*outcomes.Recorder {
 
 // managedAt are the URIs at which the Command Center of KAAZING Gateway manages this member.
 func (l *services) managedAt() (uris []string) {
-	for _, s := range l.list {
-		if s.conf.Type == "management.snmp" {
-			for _, a := range s.conf.Accepts {
-				uris = append(uris, l.members.Direct(a.URI).String())
-			}
+	for _, c := range l.status.managers {
+		for _, a := range c.Accepts {
+			uris = append(uris, l.members.Direct(a.URI).String())
 		}
 	}
 	return uris

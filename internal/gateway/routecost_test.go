@@ -21,8 +21,8 @@ func collectAndRead(name string) float64 {
 func TestCostOfAnUnusedRoute(t *testing.T) { // not parallel: it counts for the whole process
 	const routes = 2000
 	limits := map[string]float64{
-		"/gc/heap/live:bytes":                  17_500,
-		"/gc/heap/allocs:objects":              300,
+		"/gc/heap/live:bytes":                  16_500,
+		"/gc/heap/allocs:objects":              270,
 		"/sched/goroutines-created:goroutines": 0.5,
 	}
 	connect := "<connect>http://" + localAddr(t) + "/#/</connect>"

@@ -48,6 +48,7 @@ type services struct {
 	centers     []*management.CommandCenter
 	list        []*service
 	pools       []*service // pools has the named pools that are in use.
+	status      statusIndex
 	byConf      map[*conf.Service]*service
 	byAccept    map[*conf.Accept]*front.Route
 	byName      map[string]*service
@@ -117,26 +118,34 @@ func (l *services) closeSessions(s *service) {
 	})
 }
 
-// open returns the number of open sessions.
-func (l *services) open() int {
-	n := 0
-	for _, s := range l.list {
-		n += s.sessions()
+// A statusIndex lists what the member's status reads every second, which a walk through thousands of services would
+// make expensive.
+type statusIndex struct {
+	balancerRoutes, otherRoutes []*session.RouteState
+	managers                    []*conf.Service // managers has the management.snmp services.
+}
+
+func (x *statusIndex) addRoute(c *conf.Service, s *session.RouteState) {
+	if c.Type == "balancer" {
+		x.balancerRoutes = append(x.balancerRoutes, s)
+	} else {
+		x.otherRoutes = append(x.otherRoutes, s)
+	}
+}
+
+func sumSessions(states []*session.RouteState) (n int) {
+	for _, s := range states {
+		n += s.Sessions()
 	}
 	return n
 }
 
+// open returns the number of open sessions.
+func (l *services) open() int { return l.served() + sumSessions(l.status.balancerRoutes) }
+
 // served returns the number of open sessions, excluding those of balancer services. A session that a balancer relays is
 // counted by the member that serves it.
-func (l *services) served() int {
-	n := 0
-	for _, s := range l.list {
-		if s.conf.Type != "balancer" {
-			n += s.sessions()
-		}
-	}
-	return n
-}
+func (l *services) served() int { return sumSessions(l.status.otherRoutes) }
 
 // closedTo returns the services whose origin rules must change to admit the web origin page at r. The service of r
 // comes first, followed by each service that is linked to it through a balancer and refuses that origin too.
@@ -268,6 +277,9 @@ func (s *service) isHealthy() bool {
 func (s *service) monitorHealth() {
 	if p := s.pool(); p != nil {
 		p.Monitor()
+		for _, b := range p.Backends() {
+			b.MarkUsed() // An idle service must be evaluated again, since that requests its probes.
+		}
 	}
 }
 

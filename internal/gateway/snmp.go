@@ -15,6 +15,7 @@ type withoutPools struct{ *services }
 func (l withoutPools) Services() []api.Service { return api.WithoutPools(l.services.Services()) }
 
 func makeSNMP(g *Gateway, s *service) error {
+	g.services.status.managers = append(g.services.status.managers, s.conf)
 	o := snmp.Options{
 		Members: view{g.members, g.self}, Services: withoutPools{g.services}, Balancer: g.balancers, Sessions: g.traffic,
 		Settings: settings{g.members.ID, g.cfg, g.stores}, Role: api.Viewer, Logger: g.log.With("service", s.conf.Name), Panics: &g.panics,

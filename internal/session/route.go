@@ -139,7 +139,10 @@ func (r *Route) state() *RouteState {
 
 // Sessions returns the number of open sessions, including those of earlier routes that r has replaced. It is safe for
 // any goroutine.
-func (r *Route) Sessions() int { return int(r.state().sessions.Load()) }
+func (r *Route) Sessions() int { return r.state().Sessions() }
+
+// Sessions returns the number of open sessions. It is safe for any goroutine.
+func (s *RouteState) Sessions() int { return int(s.sessions.Load()) }
 
 // Activate makes r the current route of its accept URI, which [Route.Latest] then returns for the routes of earlier
 // configurations.

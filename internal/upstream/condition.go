@@ -119,6 +119,24 @@ func (b *Backend) Evaluate(now time.Time) {
 	}
 }
 
+// IsSettled reports whether [Backend.Evaluate] has nothing more to do until [outage.Stats.TakeUsed] reports an event, or
+// the backend's addresses change. That is so if it is healthy, has had no client for a minute, and needs no idle probes.
+func (b *Backend) IsSettled(now time.Time) bool {
+	p := b.pool
+	if p == nil || p.health.probesWhenIdle() || p.Waiting() > 0 || len(b.currentDrains()) > 0 || !b.history.isSettled(now) {
+		return false
+	}
+	s := p.current().of(b)
+	isBusy := func(e *Endpoint) bool { return e.Leases() > 0 || !e.history.isSettled(now) || e.hasSamples() }
+	return len(s.retired)+len(s.omitted)+len(s.dead) == 0 && !slices.ContainsFunc(s.endpoints, isBusy)
+}
+
+func (h *history) isSettled(now time.Time) bool {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.health.Condition == "" && h.window.IsEmpty() && now.Sub(h.lastAddressRemoval) > trafficWindow
+}
+
 // confirmFailure records a failed probe without sending one. That keeps the alarm raised for a dead address, which is
 // not probed until DNS lists it again.
 func (h *history) confirmFailure(now time.Time) {

@@ -73,6 +73,7 @@ func (e *Endpoint) Leases() int { return slots(e.leases.Load()).all() }
 
 func (e *Endpoint) addLeases(delta int64) {
 	e.leases.Add(delta)
+	e.Backend.MarkUsed()
 	e.rerank()
 }
 

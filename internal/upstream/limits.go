@@ -66,6 +66,7 @@ func (e *Endpoint) reserve(l *Lease) bool {
 			break
 		}
 	}
+	e.Backend.MarkUsed()
 	if !a.reserveHandshake(e) || !a.reserveConnect(e) {
 		a.cancelHandshake()
 		e.leases.Add(-l.slot())

@@ -103,6 +103,13 @@ func (m *meter) sample(now time.Time) {
 	}
 }
 
+// hasSamples reports whether the last minute's statistics have yet to return to zero.
+func (m *meter) hasSamples() bool {
+	m.history.mu.Lock()
+	defer m.history.mu.Unlock()
+	return len(m.samples) > 0
+}
+
 // connected counts a new connection that took elapsed to establish. isInView says that it belongs to the internal
 // WebSocket proxy that shares the pool, whose connects are left out of the backend's own statistics.
 func (e *Endpoint) connected(elapsed time.Duration, isInView bool) {

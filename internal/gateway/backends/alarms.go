@@ -33,34 +33,48 @@ var failing = []struct {
 	{outage.Slow, "back_end_slow", "is slow"},
 }
 
-// Troubles returns an alarm for each service and unhealthy condition of its backends. It runs in time slices, since
-// there may be thousands of services.
+// Troubles returns an alarm for each service and unhealthy condition of its backends. It skips the services that rest,
+// and runs in time slices, since there may be thousands of services.
 func (w *Monitor) Troubles(now time.Time) (list []api.Trouble) {
+	w.roster.mu.Lock()
+	defer w.roster.mu.Unlock()
+	awake, ports := w.roster.awake(), engine.EphemeralPorts()
+	used := portsInUse(awake)
 	var slicer tasks.Slicer
-	for _, s := range w.all {
+	for _, e := range awake {
 		slicer.Step()
-		of := s.evaluate(now)
-		for _, f := range failing {
-			if unhealthy := of[f.condition]; len(unhealthy) > 0 {
-				t := s.trouble(unhealthy, f.verb)
-				t.Name, t.Lasts = f.name, report.MishapTime
-				if unhealthy[0].isLocal() { // A localhost address means a different server on each cluster member.
-					t.About += " of " + w.Member
-				}
-				list = append(list, t)
+		found := e.service.troubles(now, w.Member)
+		if t, ok := e.service.portTrouble(now, ports, used); ok {
+			found = append(found, t)
+		}
+		e.settle(now, len(found) > 0)
+		list = append(list, found...)
+	}
+	return list
+}
+
+func (s *Service) troubles(now time.Time, member string) (list []api.Trouble) {
+	of := s.evaluate(now)
+	for _, f := range failing {
+		if unhealthy := of[f.condition]; len(unhealthy) > 0 {
+			t := s.trouble(unhealthy, f.verb)
+			t.Name, t.Lasts = f.name, report.MishapTime
+			if unhealthy[0].isLocal() { // A localhost address means a different server on each cluster member.
+				t.About += " of " + member
 			}
-		}
-		if t, ok := s.drainedOut(w.Member); ok {
-			list = append(list, t)
-		}
-		if t, ok := s.overloaded(now); ok {
-			list = append(list, t)
-		}
-		if t, ok := s.splitRooms(); ok {
 			list = append(list, t)
 		}
 	}
-	return append(list, w.portTroubles(now, engine.EphemeralPorts())...)
+	if t, ok := s.drainedOut(member); ok {
+		list = append(list, t)
+	}
+	if t, ok := s.overloaded(now); ok {
+		list = append(list, t)
+	}
+	if t, ok := s.splitRooms(); ok {
+		list = append(list, t)
+	}
+	return list
 }
 
 // evaluate updates the health of all backends, and returns the unhealthy servers by condition.

@@ -21,6 +21,7 @@ type Monitor struct {
 	Config  *conf.Config
 	Member  string
 	all     []*Service
+	roster  roster
 	reached atomic.Pointer[func(*conf.Service, conf.URI) bool] // reached reports whether a backend has a reverse tunnel; see SetTunnelCheck.
 
 	indexed  sync.Once
@@ -75,6 +76,7 @@ func (w *Monitor) Watch(s *Service, pool *upstream.Pool, list []*upstream.Backen
 	}
 	if !s.isView() {
 		w.all = append(w.all, s)
+		w.roster.add(s)
 		if pool != nil {
 			pool.SetConnectTimeout(s.connectTimeout())
 		}

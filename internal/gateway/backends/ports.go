@@ -47,11 +47,12 @@ func (s *Service) portPools(to netip.AddrPort) (pools []portPool) {
 
 // portsInUse estimates the number of ephemeral ports in use for each pair of source and destination. It assumes that a
 // service spreads its connections evenly over its source addresses.
-func (w *Monitor) portsInUse() map[portPool]float64 {
+func portsInUse(services []*rosterEntry) map[portPool]float64 {
 	used := make(map[portPool]float64)
 	var slicer tasks.Slicer
-	for _, s := range w.all {
+	for _, e := range services {
 		slicer.Step()
+		s := e.service
 		for _, b := range s.List {
 			for to, clients := range b.Leases() {
 				if clients == 0 {
@@ -67,23 +68,14 @@ func (w *Monitor) portsInUse() map[portPool]float64 {
 	return used
 }
 
-// portTroubles returns an alarm for each service that has run out of ephemeral ports for a backend, or is about to.
-func (w *Monitor) portTroubles(now time.Time, ports engine.PortRange) (list []api.Trouble) {
-	used := w.portsInUse()
-	var slicer tasks.Slicer
-	for _, s := range w.all {
-		slicer.Step()
-		var worst api.Trouble
-		for _, b := range s.List {
-			if t, ok := b.portTrouble(now, ports, used); ok && worst.Severity != api.Critical {
-				worst = t
-			}
-		}
-		if worst.Name != "" {
-			list = append(list, worst)
+// portTrouble returns an alarm if s has run out of ephemeral ports for a backend, or is about to.
+func (s *Service) portTrouble(now time.Time, ports engine.PortRange, used map[portPool]float64) (worst api.Trouble, ok bool) {
+	for _, b := range s.List {
+		if t, ok := b.portTrouble(now, ports, used); ok && worst.Severity != api.Critical {
+			worst = t
 		}
 	}
-	return list
+	return worst, worst.Name != ""
 }
 
 func (b *BackEnd) portTrouble(now time.Time, ports engine.PortRange, used map[portPool]float64) (t api.Trouble, ok bool) {

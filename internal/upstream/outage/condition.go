@@ -132,6 +132,9 @@ func (k *HealthHistory) AddProbe(at time.Time, ok bool) {
 // IsFailing reports whether the backend has failed and not worked since.
 func (k *HealthHistory) IsFailing() bool { return !k.firstFailure.IsZero() }
 
+// IsEmpty reports whether the history has nothing that could lead to a condition, or that has yet to expire.
+func (k *HealthHistory) IsEmpty() bool { return len(k.samples)+len(k.flaps) == 0 && !k.IsFailing() }
+
 // Latest returns the newest sample with any traffic if it was taken after since, and otherwise the zero Sample.
 func (k *HealthHistory) Latest(since time.Time) Sample {
 	if n := len(k.samples); n > 0 && k.samples[n-1].At.After(since) {

@@ -32,6 +32,7 @@ type Stats struct {
 	uri           string
 	sharedClients func() int  // returns the number of clients that share one backend connection; nil if each has its own
 	inOutage      atomic.Bool // the backend has failed since it last worked
+	isUsed        atomic.Bool // see [Stats.TakeUsed]
 	counts
 
 	parent *Stats // for the statistics of one address, those of its backend; otherwise nil
@@ -74,6 +75,7 @@ func (b *Stats) Record(err error, clients int, impact Impact) {
 	if b.closed {
 		return
 	}
+	b.MarkUsed()
 	overloaded := isOverload(err)
 	if !overloaded || !b.inOutage.Load() {
 		b.last.Store(&failure{err: err, at: time.Now()})
@@ -105,6 +107,7 @@ func isOverload(err error) bool {
 // RecordSuccess records a success, which ends any outage.
 func (b *Stats) RecordSuccess() {
 	b.worked.Add(1)
+	b.MarkUsed()
 	if b.probeFailed.Load() {
 		b.probeFailed.Store(false)
 	}

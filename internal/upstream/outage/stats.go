@@ -158,6 +158,7 @@ func (b *Stats) CountRefused(err error) { b.connects[ResultOf(err)].Add(1) }
 
 // Probed records the result of a health probe.
 func (b *Stats) Probed(err error) {
+	b.MarkUsed()
 	b.probeFailed.Store(err != nil)
 	if err != nil {
 		b.probes[0].Add(1)
@@ -166,6 +167,19 @@ func (b *Stats) Probed(err error) {
 	}
 	b.probes[1].Add(1)
 }
+
+// MarkUsed records an event that may change the condition of the backend. Successes, failures and probes call it.
+func (b *Stats) MarkUsed() {
+	if b.parent != nil {
+		b = b.parent
+	}
+	if !b.isUsed.Load() { // Only the first event writes, so the loops do not contend.
+		b.isUsed.Store(true)
+	}
+}
+
+// TakeUsed reports whether MarkUsed was called for the backend or one of its addresses since the previous call.
+func (b *Stats) TakeUsed() bool { return b.isUsed.Load() && b.isUsed.Swap(false) }
 
 // Up reports whether the backend has not failed since it last worked.
 func (b *Stats) Up() bool { return !b.inOutage.Load() && !b.probeFailed.Load() }

@@ -51,8 +51,8 @@ func (c *Counter) Limited(route *front.Route) session.LimitFunc {
 // addEffect counts, logs and journals the effect of a limit on an admitted client, which does not count as a refusal.
 func (c *Counter) addEffect(route *front.Route, client netip.AddrPort, o clientlimit.Option, prefix, message string) {
 	r := c.ByRoute[route]
-	r.byOption[o].Add(1)
-	others, ok := r.logged.Allow(o.String(), 1, time.Second, time.Now())
+	r.counts.write().byOption[o].Add(1)
+	others, ok := r.counts.write().logged.Allow(o.String(), 1, time.Second, time.Now())
 	if !ok {
 		return
 	}
@@ -73,7 +73,7 @@ func (c *Counter) addEffect(route *front.Route, client netip.AddrPort, o clientl
 func (r *OfAccept) measureLimits(e metrics.Emitter) {
 	for o := clientlimit.None + 1; o < clientlimit.NumOptions; o++ {
 		if _, isConfigured := r.Service.AcceptOptions.Clients.Places[o.String()]; isConfigured {
-			e.Value(metrics.ClientLimited, float64(r.byOption[o].Load()), r.Service.Name, o.String())
+			e.Value(metrics.ClientLimited, float64(r.counts.read().byOption[o].Load()), r.Service.Name, o.String())
 		}
 	}
 }

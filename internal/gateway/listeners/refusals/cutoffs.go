@@ -34,7 +34,7 @@ func (c *Counter) AddCutoff(cut session.Cutoff) {
 		return
 	}
 	if route != nil && (l == messageFromClient || l == messageToClient) {
-		r.oversized.add(limitTexts[l].reason, func() uint64 { return c.opened(route) }, time.Now())
+		r.counts.write().oversized.add(limitTexts[l].reason, func() uint64 { return c.opened(route) }, time.Now())
 	}
 	c.reportLimit(r, l, cut.Client, cut.Cause)
 }
@@ -50,7 +50,7 @@ func (c *Counter) reportLimit(r *OfAccept, l limit, client netip.AddrPort, cause
 	if text.level == slog.LevelInfo {
 		period = routinePeriod
 	}
-	others, ok := r.logged.Allow(text.reason, 1, period, time.Now())
+	others, ok := r.counts.write().logged.Allow(text.reason, 1, period, time.Now())
 	if !ok {
 		return
 	}
@@ -82,9 +82,8 @@ func (c *Counter) reportLimit(r *OfAccept, l limit, client netip.AddrPort, cause
 // oversizedTroubles returns an alarm for each service that closes many of its clients for oversized messages. Such
 // clients usually reconnect and send the same message again.
 func (c *Counter) oversizedTroubles(now time.Time) (list []api.Trouble) {
-	for _, route := range c.order {
-		r := c.ByRoute[route]
-		reason, k, _ := r.oversized.most(func() uint64 { return c.opened(route) }, now)
+	for route, r := range c.refusing {
+		reason, k, _ := r.counts.write().oversized.most(func() uint64 { return c.opened(route) }, now)
 		if reason == "" || slices.ContainsFunc(list, func(t api.Trouble) bool { return t.About == r.Service.Name }) {
 			continue
 		}

@@ -95,9 +95,9 @@ func (p *refusedPages) most(openedUntilNow func() uint64, now time.Time) (page s
 // Troubles has an alarm for each service that turns away many clients of one page: it may have moved
 // to another address. It adds those for messages that are too large.
 func (c *Counter) Troubles(now time.Time) (list []api.Trouble) {
-	for _, r := range c.order {
-		s := c.ByRoute[r].Service
-		page, k, others := c.ByRoute[r].pages.most(func() uint64 { return c.opened(r) }, now)
+	for r, at := range c.refusing {
+		s := at.Service
+		page, k, others := at.counts.write().pages.most(func() uint64 { return c.opened(r) }, now)
 		if page == "" || slices.ContainsFunc(list, func(t api.Trouble) bool { return t.About == s.Name }) {
 			continue
 		}

@@ -36,19 +36,20 @@ type Counter struct {
 
 	ByRoute map[*front.Route]*OfAccept // of every route, and of clients that found none
 	order   []*front.Route
+	accepts []*OfAccept // in the same order
 	routes  map[*session.Route]*front.Route
 }
 
 // New makes the counter of one member. opened counts the conversations that have begun at a route.
 func New(member string, log *slog.Logger, journal *record.Journal, opened func(*front.Route) uint64, scope *registry.Scope) *Counter {
 	return &Counter{member: member, log: log, journal: journal, opened: opened, scope: scope,
-		ByRoute: map[*front.Route]*OfAccept{nil: {counts: registry.Lookup[counts](scope, nil)}}, routes: make(map[*session.Route]*front.Route)}
+		ByRoute: map[*front.Route]*OfAccept{nil: {counts: registry.Lookup[lazyCounts](scope, nil)}}, routes: make(map[*session.Route]*front.Route)}
 }
 
 // Watch counts the refusals of an accept.
 func (c *Counter) Watch(r *front.Route, s *conf.Service, a *conf.Accept) {
-	c.ByRoute[r] = &OfAccept{Service: s, Accept: a, counts: registry.Lookup[counts](c.scope, r.State)}
-	c.order = append(c.order, r)
+	c.ByRoute[r] = &OfAccept{Service: s, Accept: a, counts: registry.Lookup[lazyCounts](c.scope, r.State)}
+	c.order, c.accepts = append(c.order, r), append(c.accepts, c.ByRoute[r])
 	c.routes[&r.Route] = r
 }
 
@@ -63,7 +64,32 @@ func (c *Counter) Routes() []*front.Route { return c.order }
 type OfAccept struct {
 	Service *conf.Service // nil for clients that found none
 	Accept  *conf.Accept
-	*counts
+	counts  *lazyCounts
+}
+
+// lazyCounts allocates [counts] on first use, since most of a large configuration's accepts never refuse a client.
+type lazyCounts struct{ used atomic.Pointer[counts] }
+
+var noCounts counts
+
+// read returns the counts, which the caller must not change.
+func (l *lazyCounts) read() *counts { return cmp.Or(l.used.Load(), &noCounts) }
+
+// write returns the counts for a change.
+func (l *lazyCounts) write() *counts {
+	if l.used.Load() == nil {
+		l.used.CompareAndSwap(nil, new(counts))
+	}
+	return l.used.Load()
+}
+
+// refusing yields the routes that have ever refused or closed a client, in the order of the configuration.
+func (c *Counter) refusing(yield func(*front.Route, *OfAccept) bool) {
+	for i, r := range c.accepts {
+		if r.counts.used.Load() != nil && !yield(c.order[i], r) {
+			return
+		}
+	}
 }
 
 // counts are the part of an [OfAccept] that outlasts reloads.
@@ -80,8 +106,9 @@ type counts struct {
 
 // Total is the number of clients that were turned away, whatever the reason.
 func (r *OfAccept) Total() (n uint64) {
-	for i := range r.byWhy {
-		n += r.byWhy[i].Load()
+	byWhy := &r.counts.read().byWhy
+	for i := range byWhy {
+		n += byWhy[i].Load()
 	}
 	return n
 }
@@ -97,17 +124,18 @@ func (c *Counter) Add(f *front.Refusal) {
 		}
 		return
 	}
-	r.byWhy[f.Reason].Add(1)
-	r.byOption[f.Option].Add(1)
+	counts := r.counts.write()
+	counts.byWhy[f.Reason].Add(1)
+	counts.byOption[f.Option].Add(1)
 	if f.Answer() == http.StatusServiceUnavailable {
-		r.unavailable[f.Reason].Add(1)
+		counts.unavailable[f.Reason].Add(1)
 	}
 	if isUnlisted(f) {
 		if page := origin.Canonical(f.Origin); page != "" {
-			r.pages.add(page, func() uint64 { return c.opened(f.Route) }, time.Now())
+			counts.pages.add(page, func() uint64 { return c.opened(f.Route) }, time.Now())
 		}
 	}
-	others, ok := r.logged.Allow(fmt.Sprint(f.Reason, f.Answer(), f.Option, denialOf(f).Reason), 1, time.Second, time.Now())
+	others, ok := counts.logged.Allow(fmt.Sprint(f.Reason, f.Answer(), f.Option, denialOf(f).Reason), 1, time.Second, time.Now())
 	if !ok {
 		return
 	}
@@ -183,10 +211,10 @@ func levelOf(why front.Reason) slog.Level {
 
 // Total is the number of clients that were turned away.
 func (c *Counter) Total() (n uint64) {
-	for _, r := range c.ByRoute {
+	for _, r := range c.refusing {
 		n += r.Total()
 	}
-	return n
+	return n + c.ByRoute[nil].Total()
 }
 
 // failures are the labels of refusals.
@@ -201,14 +229,14 @@ var failures = [front.NumReasons]string{
 // Measure is a metrics.Source.
 func (c *Counter) Measure(e metrics.Emitter) {
 	for _, r := range c.ByRoute {
-		service := ""
+		service, byWhy := "", &r.counts.read().byWhy
 		if r.Service != nil {
 			service = r.Service.Name
-			e.Value(metrics.HTTPCORSRejected, float64(r.byWhy[front.OriginRefused].Load()), service)
+			e.Value(metrics.HTTPCORSRejected, float64(byWhy[front.OriginRefused].Load()), service)
 			r.measureLimits(e)
 		}
-		for why := range r.byWhy {
-			if n := r.byWhy[why].Load(); n > 0 {
+		for why := range byWhy {
+			if n := byWhy[why].Load(); n > 0 {
 				e.Value(metrics.HandshakeFailures, float64(n), service, failures[why])
 			}
 		}
@@ -228,8 +256,9 @@ func (c *Counter) Snapshot(routes []*front.Route) (list []Kept) {
 		if r.Total() == 0 {
 			continue
 		}
-		for why := range r.byWhy {
-			of.ByWhy = append(of.ByWhy, r.byWhy[why].Load())
+		byWhy := &r.counts.read().byWhy
+		for why := range byWhy {
+			of.ByWhy = append(of.ByWhy, byWhy[why].Load())
 		}
 		list = append(list, of)
 	}
@@ -247,7 +276,7 @@ func (c *Counter) Restore(list []Kept, routes []*front.Route) {
 			route = routes[of.Route]
 		}
 		for why, n := range of.ByWhy[:min(len(of.ByWhy), int(front.NumReasons))] {
-			c.ByRoute[route].byWhy[why].Add(n)
+			c.ByRoute[route].counts.write().byWhy[why].Add(n)
 		}
 	}
 }

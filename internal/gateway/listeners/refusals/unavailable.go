@@ -20,7 +20,7 @@ var unavailable = [front.NumReasons]struct{ cause, text string }{
 func (r *OfAccept) ShowFailures(s *api.Service) {
 	for why, u := range unavailable {
 		if u.cause != "" {
-			s.AddFailure(http.StatusServiceUnavailable, u.cause, u.text, r.unavailable[why].Load())
+			s.AddFailure(http.StatusServiceUnavailable, u.cause, u.text, r.counts.read().unavailable[why].Load())
 		}
 	}
 }
