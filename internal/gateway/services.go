@@ -277,9 +277,6 @@ func (s *service) isHealthy() bool {
 func (s *service) monitorHealth() {
 	if p := s.pool(); p != nil {
 		p.Monitor()
-		for _, b := range p.Backends() {
-			b.MarkUsed() // An idle service must be evaluated again, since that requests its probes.
-		}
 	}
 }
 

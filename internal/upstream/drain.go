@@ -34,6 +34,7 @@ func (b *Backend) SetDrains(drains Drains) (changed bool) {
 		}
 	}
 	b.drains.Store(&drains)
+	b.MarkUsed()
 	for _, e := range b.endpoints() {
 		e.rerank()
 	}

@@ -243,6 +243,9 @@ func (p *Pool) Healthy() bool {
 // Monitor makes the pool probe its endpoints even while it has no clients, so that [Pool.Healthy] stays current.
 func (p *Pool) Monitor() {
 	p.monitored.Store(true)
+	for _, b := range p.backends {
+		b.MarkUsed() // evaluations request the probes of an idle backend
+	}
 	p.health.wake()
 }
 

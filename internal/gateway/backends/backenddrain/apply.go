@@ -174,7 +174,6 @@ func (d *Drains) apply() {
 	changed := make(map[*upstream.BackendState]bool)
 	for _, b := range d.backends {
 		if b.SetDrains(drains[b.BackendState]) || changed[b.BackendState] {
-			b.MarkUsed() // The drain may leave an idle service without a backend, which raises an alarm.
 			changed[b.BackendState] = true
 			b.CloseIdle()
 		}
