@@ -119,7 +119,7 @@ func siteSizeContests() []contest {
 	resting := browserMessages(1)
 	resting.Mode, resting.Warmup, resting.Duration = load.Hold, 16*time.Second, 5*time.Second // kzfast first returns the memory that its start took
 	probe := browserMessages(10)
-	probe.Rate, probe.Duration = 1000, 4*time.Second // a scrape can take 1.5 s on a slow core
+	probe.Rate, probe.Duration = 1000, 10*time.Second // a scrape can take 4 s on a slow core
 	return []contest{
 		idle("browser-idle-h2", pageVisits("/app/items/*", load.Browser{Dest: "document"}), "memory per idle HTTP/2 client", 6900),
 		idle("browser-idle-ws", browserMessages(0), "memory per idle WebSocket over TLS", 3000),
