@@ -83,7 +83,9 @@ func sysConnect(fd int, to netip.AddrPort) error {
 func sysPeer(fd int) netip.AddrPort { return rawSocketName(fd, unix.SYS_GETPEERNAME, unix.Getpeername) }
 
 // sysLocal is the address of our end. [unix.Getsockname] makes a second call, which wakes Go's monitor thread.
-func sysLocal(fd int) netip.AddrPort { return rawSocketName(fd, unix.SYS_GETSOCKNAME, unix.Getsockname) }
+func sysLocal(fd int) netip.AddrPort {
+	return rawSocketName(fd, unix.SYS_GETSOCKNAME, unix.Getsockname)
+}
 
 // rawSocketName is [socketName] by the raw system call trap. It leaves only an address with a zone to get.
 func rawSocketName(fd int, trap uintptr, get func(int) (unix.Sockaddr, error)) netip.AddrPort {
