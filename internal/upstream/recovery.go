@@ -176,8 +176,9 @@ func (s *streak) counterpart(e, other *Endpoint) *streak {
 // client can provoke, makes a short storm. The test visits every endpoint, so it is skipped if it could prolong the storm
 // by less than a hundredth.
 func (s *streak) detectStorm(e *Endpoint) {
+	const precision = 100 // a storm that ends a hundredth early changes no share
 	length, until := int64(min(s.pause(), stormTime)), &e.Backend.pool.stormUntil
-	if end := monotonic.Now() + length; length > 0 && end-until.Load() > length/100 && !s.hasRelief(e, s.isUnproven()) {
+	if end := monotonic.Now() + length; length > 0 && end-until.Load() > length/precision && !s.hasRelief(e, s.isUnproven()) {
 		until.Store(max(until.Load(), end))
 	}
 }
