@@ -99,10 +99,12 @@ func (l *Lease) takeSlot() error {
 	}
 	p, policy := l.pool, l.policy()
 	for {
-		awaitedLookup := p.awaitsLookup.Load()
+		awaitedLookup, own := p.awaitsLookup.Load(), p.awaitedEndpoint(l)
 		c, shouldWait := p.pickOrRelay(l, policy)
 		switch {
-		case shouldWait, p.holdsForOwnEndpoint(l, c.endpoint), c.endpoint == nil && (a.putOnHold() || a.waitsForLookup()):
+		case own != nil && !own.isDown(): // it has returned during the pick
+			continue
+		case shouldWait, holdsForOwnEndpoint(l, own, c.endpoint), c.endpoint == nil && (a.putOnHold() || a.waitsForLookup()):
 			return ErrBusy
 		case c.endpoint == nil && awaitedLookup && !p.awaitsLookup.Load(): // a DNS lookup has finished during the pick
 			continue

@@ -68,25 +68,34 @@ func (a Admission) isRefusedEverywhere(isFirst bool) bool {
 	return hasClosed
 }
 
-// holdsForOwnEndpoint reports whether a client that was on hold must keep waiting although it could have picked, because
-// the endpoint that its pin names is still down. Backends seldom return at the same moment, and the first would
-// otherwise take every user. If so, it puts the client on hold again.
-func (p *Pool) holdsForOwnEndpoint(l *Lease, picked *Endpoint) bool {
+// awaitedEndpoint returns the endpoint that the pin of a client on hold names, if that is still down and the client has
+// time to wait for it. Otherwise it returns nil.
+func (p *Pool) awaitedEndpoint(l *Lease) *Endpoint {
 	r := l.retry
-	if !r.wasOnHold() || picked == nil || l.pin == 0 || l.pin == picked.id || l.session.isNew() || l.session.isOnBackup() {
-		return false
+	if !r.wasOnHold() || l.pin == 0 || l.session.isNew() || l.session.isOnBackup() {
+		return nil
 	}
 	if p.o.RetryDuration == 0 || runclock.Until(r.holdUntil) <= 0 {
-		return false
+		return nil
 	}
 	own := p.current().withID(l.pin)
 	if own == nil || !own.isDown() || own.Drained() || r.hasSkipped(own) {
+		return nil
+	}
+	return own
+}
+
+// holdsForOwnEndpoint reports whether a client must keep waiting for own, its [Pool.awaitedEndpoint], although it could
+// have picked. Backends seldom return at the same moment, and the first would otherwise take every user. If so, it puts
+// the client on hold again.
+func holdsForOwnEndpoint(l *Lease, own, picked *Endpoint) bool {
+	if own == nil || picked == nil || own.id == picked.id {
 		return false
 	}
 	if hadFailedEarlier := picked.downSince.Load()-own.downSince.Load() > int64(defaultProbeInterval); hadFailedEarlier {
 		return false // Its users were moving before this outage began, and it is unlikely to end with it.
 	}
-	r.err, r.isOnHold, r.throttledAt = l.noEndpoint(), true, own
+	l.retry.err, l.retry.isOnHold, l.retry.throttledAt = l.noEndpoint(), true, own
 	return true
 }
 
