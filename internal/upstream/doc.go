@@ -38,7 +38,7 @@
 //	sticky.go      how a client is recognized, for sticky sessions
 //	limits.go      when an endpoint is full
 //	view.go        how services share a pool, and move to another
-//	queue.go       clients that wait for a free endpoint; waiter.go: one of them
+//	queue.go       clients that wait for a free endpoint
 //	dispatch.go    how they are served; lane.go: how requests and WebSockets take turns
 //	stall.go       how the queue reacts to clients that time out
 //	pacing.go      how connections are limited to what a listen queue can hold
