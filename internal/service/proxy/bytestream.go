@@ -184,7 +184,7 @@ func (s *byteStream) endBoth(frame closeFrame) {
 			tcp.Cut(false)
 		case state == streamBusy, state == streamActive, tcp.HasEOF(), losesKickedClient:
 			tcp.Cut(true)
-		case state == streamIdle && s.maySendMore(side):
+		case state == streamIdle && sideOf(s, tcp).maySendMore():
 			session.Dismiss(tcp)
 		default:
 			tcp.Cut(false)

@@ -20,8 +20,6 @@ const (
 	// halfClosedIdleTimeout is how long a half-closed stream may be silent. It is the last resort for peers that no
 	// probe reaches, such as those behind a Unix socket.
 	halfClosedIdleTimeout = time.Hour
-	// dismissalCheckTime is a time after a FIN by which the reset of a [session.Dismiss] has arrived.
-	dismissalCheckTime = 500 * time.Millisecond
 )
 
 func isBytes(ch session.Channel) bool { return ch != nil && ch.Kind() == session.KindBytes }
@@ -43,12 +41,12 @@ func (s *byteStream) forwardClientFIN() bool {
 	if backend.HasEOF() {
 		return false
 	}
-	if p.isConnected() && (s.passDismissal(streamOf(p.client), backend) || !backend.HalfClose()) {
+	if p.isConnected() && (sideOf(s, backend).passDismissal(streamOf(p.client)) || !backend.HalfClose()) {
 		return false
 	}
 	p.end.up.state = ending
 	p.watchHalfClosedClient()
-	s.expectDismissal(backend)
+	sideOf(s, backend).expectDismissal()
 	return true
 }
 
@@ -65,37 +63,14 @@ func (p *pair) forwardBackendFIN() bool {
 	if !p.isConnected() || p.hasClientClosed() {
 		return false
 	}
-	if p.end.stream.passDismissal(streamOf(p.backend), client) || !client.HalfClose() {
+	if sideOf(p.end.stream, client).passDismissal(streamOf(p.backend)) || !client.HalfClose() {
 		return false
 	}
 	p.countLoss(io.EOF, true)
 	p.sawData = false
 	streamOf(p.backend).SetTimeout(halfCloseInterval)
-	p.end.stream.expectDismissal(client)
+	sideOf(p.end.stream, client).expectDismissal()
 	return true
-}
-
-// passDismissal is called for the FIN of from. It dismisses to, and reports true, if the gateway at the other end of a
-// tunnel has ended an idle stream with that FIN. A tunnel carries no reset behind a FIN.
-func (s *byteStream) passDismissal(from, to *session.Stream) bool {
-	if !s.needsDismissal(to) || !from.Connection().Receipts().IsPeerClosed() {
-		return false
-	}
-	session.Dismiss(to)
-	return true
-}
-
-// needsDismissal reports whether the stream is idle, and a FIN alone would let side lose its next write.
-func (s *byteStream) needsDismissal(side *session.Stream) bool {
-	return !s.isDatabase && s.traffic.isIdle(s.p.w.Ticks()) && s.maySendMore(side) && !side.HasBacklog()
-}
-
-// expectDismissal is called when a FIN has been passed on to side. If that FIN is another gateway's dismissal, a reset
-// follows for which there is no event, so the first check of the half-closed stream comes early.
-func (s *byteStream) expectDismissal(side *session.Stream) {
-	if s.p.isConnected() && !s.p.awaitsReset() && s.needsDismissal(side) {
-		streamOf(s.p.backend).SetTimeout(dismissalCheckTime)
-	}
 }
 
 // watchHalfClosedClient polls for the end of a client that has sent its FIN. It is not read from any more, so nothing
@@ -153,7 +128,7 @@ func (p *pair) Timeout(backend *session.Stream) {
 	case p.isCutOff():
 	case session.HasPeerGone(backend):
 		p.end.stream.judgeEarlyFIN(true)
-		if p.end.stream.needsDismissal(client) {
+		if sideOf(p.end.stream, client).needsDismissal() {
 			client.Cut(true)
 		}
 		backend.Abort()

@@ -11,7 +11,7 @@ const (
 	streamBusy streamState = iota
 	// An active stream is reset, because its reader might take a FIN for the end of the data.
 	streamActive
-	// An idle stream gets a FIN. An end that may only have paused is dismissed; see [byteStream.maySendMore].
+	// An idle stream gets a FIN. An end that may only have paused is dismissed; see [streamSide.maySendMore].
 	streamIdle
 	// A stream at rest gets a FIN, because its protocol shows a cut by itself, or because one direction has ended.
 	streamAtRest
@@ -46,15 +46,6 @@ func (s *byteStream) idleState() streamState {
 		return streamIdle
 	}
 	return streamActive
-}
-
-// maySendMore reports whether one side of an idle stream has sent last, or has yet to send. The other kind of side has
-// had a reply to all that it has sent.
-func (s *byteStream) maySendMore(side session.Channel) bool {
-	if side == s.p.client {
-		return s.traffic.turn.fromClient || session.WasSentNothing(s.p.backend)
-	}
-	return !s.traffic.turn.fromClient
 }
 
 // CheckTransfer reports whether a drain should wait for the stream.
