@@ -132,8 +132,8 @@ func (h *backendHandshake) keepOpening(headLen int) {
 	if h.x.w.Ended != nil {
 		h.fields = session.LoggedFields(o.Fields)
 	}
-	o.Head, o.Fields = nil, h.fields[:]
-	o.Method, o.Host, o.Path, o.Subpath, o.Query = nil, nil, nil, nil, nil
+	o.Request = o.WithoutHead()
+	o.Fields = h.fields[:]
 	h.text = ownBytes(&o.Origin, &o.Since, &o.location, &o.cookie, &o.word, &h.fields[0].Value, &h.fields[1].Value)
 }
 

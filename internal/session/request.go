@@ -53,6 +53,17 @@ type Request struct {
 	Compression
 }
 
+// WithoutHead returns a copy of r that lacks the request line and the header fields. Of the client's input, it refers
+// only to Origin and Since.
+func (r *Request) WithoutHead() Request {
+	return Request{
+		Client: r.Client, Secure: r.Secure, Accept: r.Accept, Origin: r.Origin, ID: r.ID, Claims: r.Claims,
+		Identity: r.Identity, Expires: r.Expires, Ticket: r.Ticket,
+		Protocols: r.Protocols, Protocol: r.Protocol, Since: r.Since, Owners: r.Owners, Target: r.Target,
+		WaitingSince: r.WaitingSince, Begun: r.Begun, Kaazing: r.Kaazing, Compression: r.Compression,
+	}
+}
+
 // Compression describes the permessage-deflate of a [Request] that opens a WebSocket.
 type Compression struct {
 	Deflate      bool   // The client has negotiated permessage-deflate.
