@@ -4,12 +4,10 @@ package operations
 
 import (
 	"encoding/json"
-	"fmt"
 	"io"
 	"os"
 	"os/exec"
 	"path/filepath"
-	"strings"
 	"syscall"
 	"testing"
 	"time"
@@ -37,23 +35,5 @@ func TestConsoleProcessKeepsNoDescriptorOfItsCaller(t *testing.T) {
 	_ = r.SetReadDeadline(time.Now().Add(harness.Patience))
 	if _, err := io.ReadAll(r); err != nil {
 		t.Errorf("the background process keeps the pipe open: %v", err)
-	}
-}
-
-func TestConsoleProcessLetsTheProgramBeOverwritten(t *testing.T) {
-	t.Parallel()
-	m := harness.NewRig(t, 1).Run(0, harness.Svc("echo", "echo", "ws", "/echo", "", ""))
-	program := filepath.Join(t.TempDir(), "kzfast")
-	install := func() { harness.Output(t, exec.CommandContext(t.Context(), "cp", harness.Kzfast(t), program)) }
-	install()
-	cmd := exec.CommandContext(t.Context(), program, "commandcenter", "--format", "json", "--config", filepath.Join(m.F.Dir, m.Name+".xml"))
-	var link struct{ PID int }
-	if err := json.Unmarshal([]byte(harness.Output(t, cmd)), &link); err != nil || link.PID == 0 {
-		t.Fatalf("the link has the process %d: %v", link.PID, err)
-	}
-	defer func() { _ = syscall.Kill(link.PID, syscall.SIGKILL) }()
-	install()
-	if copied, err := os.Readlink(fmt.Sprintf("/proc/%d/exe", link.PID)); err != nil || !strings.HasSuffix(copied, " (deleted)") {
-		t.Errorf("the background process runs from %s, want a copy that is removed: %v", copied, err)
 	}
 }

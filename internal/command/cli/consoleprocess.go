@@ -17,8 +17,8 @@ type link struct {
 	PID int `json:"pid,omitempty"` // of the background process that serves it; 0 if the member does
 }
 
-// startConsole starts the background process that serves the Command Center, and returns its link. The process runs
-// from a copy of the program, because it outlives the gateway, and a running program cannot be overwritten.
+// startConsole starts the background process that serves the Command Center, and returns its link. The process has
+// none of this command's standard streams, so a pipe or an SSH session ends with the command.
 func startConsole(socket string, own bool) (l link, err error) {
 	program, err := os.Executable()
 	if err != nil {
@@ -27,46 +27,6 @@ func startConsole(socket string, own bool) (l link, err error) {
 	if socket, err = filepath.Abs(socket); err != nil {
 		return l, err
 	}
-	for _, dir := range scratchDirs() {
-		if l, err = startConsoleCopy(program, dir, socket, own); err == nil {
-			return l, nil
-		}
-	}
-	return startConsoleFrom(program, socket, own)
-}
-
-// scratchDirs returns the directories to try for a temporary program. Hardened hosts mount /tmp with noexec.
-func scratchDirs() []string {
-	if home, err := os.UserHomeDir(); err == nil {
-		return []string{os.TempDir(), home}
-	}
-	return []string{os.TempDir()}
-}
-
-// startConsoleCopy starts the background process from a copy of program in dir, and removes that copy.
-func startConsoleCopy(program, dir, socket string, own bool) (l link, err error) {
-	if dir, err = filepath.Abs(dir); err != nil {
-		return l, err
-	}
-	private, err := os.MkdirTemp(dir, ".kzfast-console-")
-	if err != nil {
-		return l, err
-	}
-	defer os.RemoveAll(private)
-	content, err := os.ReadFile(program)
-	if err != nil {
-		return l, err
-	}
-	program = filepath.Join(private, filepath.Base(program))
-	if err := os.WriteFile(program, content, 0o700); err != nil {
-		return l, err
-	}
-	return startConsoleFrom(program, socket, own)
-}
-
-// startConsoleFrom starts program as the background process. That has none of this command's standard streams, so a
-// pipe or an SSH session ends with the command.
-func startConsoleFrom(program, socket string, own bool) (l link, err error) {
 	cmd := exec.Command(program, "commandcenter", "--socket", socket, "--serve")
 	if !own {
 		cmd.Args = append(cmd.Args, "--print")
