@@ -20,14 +20,18 @@ type streamSide struct {
 
 func sideOf(s *byteStream, conn *session.Stream) streamSide { return streamSide{s, conn} }
 
-// maySendMore reports whether this side of an idle stream has sent last, or has yet to send. The other kind of side has
-// had a reply to all that it has sent.
+// maySendMore reports whether this side of an idle stream may only have paused. Both may until the client has sent
+// something. After that, a client may until it has a reply, and a backend if its reply was a transfer. A small reply
+// ends the exchange, and its server may take its time to close.
 func (side streamSide) maySendMore() bool {
-	s := side.stream
-	if side.conn == streamOf(s.p.client) {
-		return s.traffic.turn.fromClient || session.WasSentNothing(s.p.backend)
+	p, turn := side.stream.p, &side.stream.traffic.turn
+	switch {
+	case session.WasSentNothing(p.backend):
+		return true
+	case side.conn == streamOf(p.client):
+		return turn.fromClient
 	}
-	return !s.traffic.turn.fromClient
+	return !turn.fromClient && turn.isTransfer
 }
 
 // needsDismissal reports whether the stream is idle, and a FIN alone would let this side lose its next write.

@@ -123,9 +123,10 @@ func TestCutOfASilentStream(t *testing.T) {
 		"half of a file":           {[]any{query}, "reset", "reset"},
 		"an unused stream":         {nil, dismissed, dismissed},
 		"a feed":                   {[]any{row}, dismissed, dismissed},
-		"an answered query":        {[]any{query, row}, "FIN", dismissed},
+		"an answered query":        {[]any{query, row}, "FIN", "FIN"},
 		"a download":               {[]any{query, download, time.Second, download}, "FIN", dismissed},
-		"an answered upload":       {[]any{upload, row}, "FIN", dismissed},
+		"an answered upload":       {[]any{upload, row}, "FIN", "FIN"},
+		"a query after a download": {[]any{query, download, query, row}, "FIN", "FIN"},
 		"a publisher with a login": {[]any{query, row, query}, dismissed, "FIN"},
 		"a database":               {[]any{mysqlGreeting, query, row}, "FIN", "FIN"},
 	} {

@@ -35,6 +35,7 @@ type turn struct {
 	last       moment // last is when the turn's latest bytes were forwarded.
 	upload     moment // upload is when the turn was last part of a bulk transfer. It is unset for the backend's turns.
 	fromClient bool
+	isTransfer bool // The turn has carried a bulk transfer.
 	isBatch    bool // The client has resumed an upload after a pause, so it does not wait for replies.
 }
 
@@ -80,7 +81,7 @@ func (m *trafficMeter) beginTurn(now uint32, fromClient bool) {
 
 // markTransfer records that the stream carries a transfer now.
 func (m *trafficMeter) markTransfer(now uint32) {
-	m.transfer, m.turn.last = momentAt(now), momentAt(now)
+	m.transfer, m.turn.last, m.turn.isTransfer = momentAt(now), momentAt(now), true
 	m.windowAt, m.windowBytes = now, 0
 	if m.turn.fromClient {
 		m.turn.upload = momentAt(now)
