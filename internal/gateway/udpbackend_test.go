@@ -122,6 +122,9 @@ func TestUDPProxyAcrossReloads(t *testing.T) {
 			buf := make([]byte, 1<<16)
 			for _, c := range clients {
 				burst := []string{"first", "", strings.Repeat("x", session.MaxDatagram), "last"}
+				if tt.asked == "::1" { // This one has to be dropped, not split.
+					testkit.Must(c.Write(make([]byte, session.MaxDatagram+1)))
+				}
 				for _, datagram := range burst {
 					testkit.Must(c.Write([]byte(datagram)))
 				}

@@ -85,6 +85,7 @@ func (b *UDPConn) read() (hasMore bool) {
 			return false
 		case err != nil: // ECONNREFUSED: nobody is there
 			b.end(err)
+		case n > session.MaxDatagram: // Only IPv6 allows this size. Drop it, or the client would get two pieces.
 		default:
 			b.handler.Data(buf[:n])
 			if checked.Enabled {

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/engine"
+	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/util/checked"
 	"github.com/kzfast/kzfast/internal/util/udp"
 )
@@ -97,6 +98,8 @@ func (d *Socket) read(direct int) (hasMore bool) {
 		case err != nil:
 			d.retryLater(err)
 			return false
+		case n > session.MaxDatagram: // Only IPv6 allows this size, and the next hop would get it in two pieces.
+			d.Counts.dropped.Add(1)
 		case from.Remote.IsValid():
 			d.received(buf[:n], from, i < direct)
 		}
