@@ -67,7 +67,7 @@ func (s *acceptHandler) appendRequest(dst []byte, c *connection, r *http1.Reques
 	if h.o.PublicHost || h.o.Forwarded == mode.Inject {
 		c.public = append(c.public, public...)
 	}
-	named, trailers := false, false
+	named, trailers, needsConnection := false, false, a.upgrade != ""
 	protocols, hasToken := s.protocolsWithoutToken(r)
 	a.hasToken = hasToken
 	upgrade, key, keys := a.upgrade, []byte(nil), 0
@@ -99,8 +99,8 @@ func (s *acceptHandler) appendRequest(dst []byte, c *connection, r *http1.Reques
 				dst, upgrade = headers.AppendLine(dst, name, upgrade), "" // The first Upgrade line gets the whole list.
 			}
 		case len("Connection"):
-			if a.upgrade != "" && http1.EqualFold(name, "Connection") {
-				dst = headers.AppendLine(dst, name, "Upgrade")
+			if needsConnection && http1.EqualFold(name, "Connection") {
+				dst, needsConnection = headers.AppendLine(dst, name, "Upgrade"), false
 			}
 		case len("Sec-WebSocket-Key"):
 			if a.upgrade != "" && http1.EqualFold(name, "Sec-WebSocket-Key") {

@@ -190,6 +190,18 @@ func tunnels(h *rig) (n int) {
 	return n
 }
 
+func TestUpgradeGetsOneConnectionHeader(t *testing.T) {
+	heads := make(chan string, 1)
+	_, addr := serve(t, rawBackend(t, func(c net.Conn, r *bufio.Reader) {
+		heads <- readHead(r)
+		_, _ = io.WriteString(c, "HTTP/1.1 101 Go\r\nConnection: upgrade\r\nUpgrade: foo/1\r\n\r\n")
+	}), Options{})
+	get(t, addr, "/a/", "Connection: keep-alive", "Connection: upgrade", "Upgrade: foo/1")
+	if head := next(t, heads); strings.Count(head, "\nConnection: ") != 1 || !strings.Contains(head, "\nConnection: Upgrade\r") {
+		t.Errorf("the backend got %q", head)
+	}
+}
+
 func TestUpgradeListIsPassedWhole(t *testing.T) {
 	for name, tt := range map[string]struct {
 		offered, passed, chosen string
