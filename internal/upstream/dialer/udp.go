@@ -1,6 +1,7 @@
 package dialer
 
 import (
+	"errors"
 	"net/netip"
 	"syscall"
 
@@ -80,8 +81,8 @@ func (b *UDPConn) read() (hasMore bool) {
 		}
 		n, err := udp.Read(b.fd, buf)
 		switch {
-		case err == unix.EINTR:
-		case err == unix.EAGAIN:
+		case errors.Is(err, unix.EINTR):
+		case errors.Is(err, unix.EAGAIN):
 			return false
 		case err != nil: // ECONNREFUSED: nobody is there
 			b.end(err)
@@ -110,7 +111,7 @@ func (b *UDPConn) Send(p []byte) {
 		if b.ended {
 			return
 		}
-		if err := udp.Write(b.fd, datagram); err == unix.ECONNREFUSED {
+		if err := udp.Write(b.fd, datagram); errors.Is(err, unix.ECONNREFUSED) {
 			b.end(err)
 		}
 	}

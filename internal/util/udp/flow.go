@@ -1,6 +1,7 @@
 package udp
 
 import (
+	"errors"
 	"net/netip"
 	"strconv"
 
@@ -28,7 +29,7 @@ type packetInfo struct {
 // is outside the scope.
 func receiveFlow(fd int, buf, control []byte, scope *groupScope) (n int, f Flow, err error) {
 	n, controlLen, from, err := receiveMessage(fd, buf, control)
-	for err == unix.EINTR {
+	for errors.Is(err, unix.EINTR) {
 		n, controlLen, from, err = receiveMessage(fd, buf, control)
 	}
 	if err != nil {

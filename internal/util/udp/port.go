@@ -1,6 +1,7 @@
 package udp
 
 import (
+	"errors"
 	"net"
 	"net/netip"
 	"os"
@@ -64,7 +65,7 @@ func (p *Port) Send(data []byte, f Flow) error {
 	p.mu.RLock()
 	defer p.mu.RUnlock()
 	if f.Local.IsValid() {
-		if err := sendMessage(p.fd, data, sourceControl(f.Local), f.Remote); err == nil || err == unix.EAGAIN {
+		if err := sendMessage(p.fd, data, sourceControl(f.Local), f.Remote); err == nil || errors.Is(err, unix.EAGAIN) {
 			return err
 		}
 	}

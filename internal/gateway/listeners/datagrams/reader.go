@@ -1,6 +1,7 @@
 package datagrams
 
 import (
+	"errors"
 	"syscall"
 	"time"
 
@@ -93,7 +94,7 @@ func (d *Socket) read(direct int) (hasMore bool) {
 	for i := range readsPerTurn {
 		n, from, err := d.Conn.Receive(buf)
 		switch {
-		case err == syscall.EAGAIN:
+		case errors.Is(err, syscall.EAGAIN):
 			return false
 		case err != nil:
 			d.retryLater(err)
