@@ -212,6 +212,7 @@ func TestRelayKeepsTheHeadersOfTheServiceInFront(t *testing.T) {
 	t.Parallel()
 	back, j := startJudge(t)
 	p, at := &pair{t: t, ips: [2]string{"127.0.67.21", "127.0.67.22"}, port: freeport.New(t)}, localAddr(t)
+	freeport.NeedLoopback(t, p.ips[:]...)
 	gossip, key := freeport.New(t), "<kz:key-file>"+tempFileWith(t, "cluster.key", conf.NewKeyFile())+"</kz:key-file>"
 	public := fmt.Sprintf("ws://balancer.example.com:%d/chat", p.port)
 	member := func(i int, balancerOptions, rest string) *Gateway {
