@@ -5,6 +5,7 @@ package security
 import (
 	"bytes"
 	"compress/gzip"
+	"crypto/ecdsa"
 	"crypto/x509"
 	"encoding/base64"
 	"encoding/hex"
@@ -57,11 +58,11 @@ func TestSharedPrivateKeysAreNeverShown(t *testing.T) {
 // encodingsOfKey returns the forms that a key file would take in a log line or in JSON.
 func encodingsOfKey(t *testing.T, file []byte) map[string]string {
 	block, _ := pem.Decode(file)
-	key, err := x509.ParseECPrivateKey(block.Bytes)
+	key, err := x509.ParsePKCS8PrivateKey(block.Bytes)
 	if err != nil {
 		t.Fatal(err)
 	}
-	scalar, err := key.Bytes()
+	scalar, err := key.(*ecdsa.PrivateKey).Bytes()
 	if err != nil {
 		t.Fatal(err)
 	}
