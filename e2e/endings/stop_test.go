@@ -40,7 +40,11 @@ func TestStopOfAnIdleStreamFailsTheNextWrite(t *testing.T) {
 }
 
 func pausedSenderIsTold(t *testing.T, path path, stopped int, isUpload bool) {
-	const idleTime, size = 5 * time.Second, 100
+	const idleTime = 5 * time.Second
+	size := 100
+	if !isUpload {
+		size = 128 << 10 // A small reply ends an exchange.
+	}
 	s := setup{path: path, client: "tcp", backend: "tcp"}.start(t)
 	receiver, sender := s.connect()
 	sender.send(1, size)
