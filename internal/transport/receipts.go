@@ -19,6 +19,9 @@ type Receipts interface {
 	IsPeerClosed() bool
 }
 
+// IsTunnel reports whether t is a stream of a reverse tunnel.
+func IsTunnel(t Transport) bool { return t.Receipts() != noReceipts{} }
+
 type noReceipts struct{}
 
 func (noReceipts) Offer()             {}

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/internal/session"
+	"github.com/kzfast/kzfast/internal/transport"
 )
 
 // When a drain ends an idle stream, a side that may only have paused is dismissed: see [session.Dismiss]. This file
@@ -32,6 +33,15 @@ func (side streamSide) maySendMore() bool {
 		return turn.fromClient
 	}
 	return !turn.fromClient && turn.isTransfer
+}
+
+// awaitsTunneledClient reports whether this side is a backend that has received nothing yet from a client behind a
+// tunnel. The outer gateway cannot dismiss a WebSocket client, so only a reset keeps the backend from taking an upload
+// that has yet to arrive for an empty one.
+func (side streamSide) awaitsTunneledClient() bool {
+	p := side.stream.p
+	client := streamOf(p.client)
+	return client != nil && side.conn != client && session.WasSentNothing(p.backend) && transport.IsTunnel(client.Connection())
 }
 
 // needsDismissal reports whether the stream is idle, and a FIN alone would let this side lose its next write.
