@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/internal/gateway/listeners/accept"
+	"github.com/kzfast/kzfast/internal/httpproto/http1"
 )
 
 // A sample is a random snapshot in the making. Every field gets a random value, those that are added later too; the
@@ -36,6 +37,7 @@ func (s *sample) fill(v reflect.Value) {
 	addr := netip.AddrFrom4([4]byte{192, 0, 2, byte(n)})
 	for _, special := range []any{
 		addr, netip.AddrPortFrom(addr, uint16(n)), time.Duration(10+n) * time.Minute, s.began.Add(time.Duration(n) * time.Hour),
+		http1.Field{Name: fmt.Append(nil, "Name-", n), Value: fmt.Append(nil, "value ", n)}, // as a parser would accept it
 	} {
 		if reflect.TypeOf(special) == v.Type() {
 			v.Set(reflect.ValueOf(special))
