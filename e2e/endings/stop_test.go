@@ -47,15 +47,17 @@ func pausedSenderIsTold(t *testing.T, path path, stopped int, isUpload bool) {
 	}
 	s := setup{path: path, client: "tcp", backend: "tcp"}.start(t)
 	receiver, sender := s.connect()
-	sender.send(1, size)
 	if isUpload {
+		sender.send(1, size)
 		receiver.next()
 		receiver, sender = sender, receiver
-		sender.send(1, size)
 	}
+	received := make(chan result, 1)
+	go func() { received <- receiver.read() }()
+	sender.send(1, size)
 	time.Sleep(idleTime + 2*transitTime)
 	s.Members[stopped].Terminate()
-	receiver.want(receiver.read(), size, fin)
+	receiver.want(<-received, size, fin)
 	if _, end := sender.next(); end != fin {
 		t.Errorf("the %s reads %q; want a FIN", sender.name, end)
 	}
