@@ -59,11 +59,15 @@ func (c *complement) checkOutage() {
 	b.probeDelay = 0
 }
 
+// slowStartTime is the default of kz:connect.slow-start.
+const slowStartTime = 10 * time.Second
+
 // checkBlip checks that b keeps its clients after one failed check, which is below kz:connect.probe.failures.
 func (c *complement) checkBlip(b *backend) {
 	if !c.Is("checks", "tuned") {
 		return
 	}
+	time.Sleep(slowStartTime) // b may just have been undrained.
 	c.w.Notef("%s fails one probe", backendName(b.index))
 	for b.blips = 1; b.blips > 0; {
 		time.Sleep(promptDelay)
