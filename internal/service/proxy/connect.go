@@ -5,6 +5,7 @@ import (
 	"errors"
 	"net/http"
 	"net/netip"
+	"slices"
 	"time"
 
 	"github.com/kzfast/kzfast/internal/httpproto/headers"
@@ -14,7 +15,6 @@ import (
 	"github.com/kzfast/kzfast/internal/session/mode"
 	"github.com/kzfast/kzfast/internal/session/websocket"
 	"github.com/kzfast/kzfast/internal/upstream"
-	"github.com/kzfast/kzfast/internal/util/buffers"
 	"github.com/kzfast/kzfast/wsproto"
 )
 
@@ -202,10 +202,8 @@ func (p *pair) dialWebSocket(d *session.Dialing, to session.DialInfo) session.Di
 	}
 	q := p.handshake
 	m, h := &q.memory, &q.memory.sent
-	if m.sentLines == nil {
-		m.sentLines = buffers.Get(len(cmp.Or(q.request, &noRequest).lines) + addedLinesSize)
-	}
-	*h = wsproto.Handshake{Protocols: q.protocols, Lines: m.sentLines.B[:0]}
+	size := len(cmp.Or(q.request, &noRequest).lines) + addedLinesSize
+	*h = wsproto.Handshake{Protocols: q.protocols, Lines: slices.Grow(m.sentLines[:0], size)}
 	offerDeflate(p, h)
 	q.request.applyTo(h, d, p.s.o.Request)
 	if p.handover != nil {
@@ -214,7 +212,7 @@ func (p *pair) dialWebSocket(d *session.Dialing, to session.DialInfo) session.Di
 	if p.end.byteStream() != nil {
 		h.Lines = headers.AppendLine(h.Lines, streamField.Name, streamField.Value)
 	}
-	m.sentLines.B = h.Lines
+	m.sentLines = h.Lines
 	if p.protocol != "" {
 		h.Protocols = []string{p.protocol}
 	}

@@ -2,12 +2,12 @@ package proxy
 
 import (
 	"net/netip"
+	"slices"
 	"time"
 
 	"github.com/kzfast/kzfast/internal/httpproto/http1"
 	"github.com/kzfast/kzfast/internal/session"
 	"github.com/kzfast/kzfast/internal/upstream"
-	"github.com/kzfast/kzfast/internal/util/buffers"
 	"github.com/kzfast/kzfast/internal/util/reuse"
 	"github.com/kzfast/kzfast/wsproto"
 )
@@ -40,8 +40,24 @@ type handshakeMemory struct {
 	response session.HandshakeResponse
 	sent     wsproto.Handshake
 
-	requestLines, sentLines *buffers.Buffer
+	requestLines, sentLines []byte
 	mark                    reuse.Mark
+}
+
+// maxIdleLines is the largest capacity, in bytes, of the header lines that a handshake keeps for its next use.
+const maxIdleLines = 2 << 10
+
+// reset clears h for the free list, but keeps the memory of its header lines.
+func (h *handshake) reset() {
+	emptied := func(lines []byte) []byte {
+		if cap(lines) > maxIdleLines {
+			return nil
+		}
+		return lines[:0]
+	}
+	request, sent := emptied(h.memory.requestLines), emptied(h.memory.sentLines)
+	*h = handshake{}
+	h.memory.requestLines, h.memory.sentLines = request, sent
 }
 
 // maxIdleHandshakes bounds the free list of each loop.
@@ -51,7 +67,7 @@ const maxIdleHandshakes = 512
 func freeHandshakes(w *session.Worker) *reuse.List[handshake] {
 	list, ok := w.Proxies.(*reuse.List[handshake])
 	if !ok {
-		list = new(reuse.NewList(w.Reuse, maxIdleHandshakes, func(h *handshake) { *h = handshake{} }))
+		list = new(reuse.NewList(w.Reuse, maxIdleHandshakes, (*handshake).reset))
 		w.Proxies = list
 	}
 	return list
@@ -74,9 +90,8 @@ func (s *Service) newHandshake(w *session.Worker, client netip.AddrPort, r *sess
 	m := &h.memory
 	h.request = &m.request
 	if r.Fields != nil && s.o.Forwarding.Client {
-		m.requestLines = buffers.Get(linesSize(r))
-		m.requestLines.B = s.appendLines(m.requestLines.B, client.Addr(), r)
-		h.request.lines = m.requestLines.B
+		m.requestLines = s.appendLines(slices.Grow(m.requestLines[:0], linesSize(r)), client.Addr(), r)
+		h.request.lines = m.requestLines
 	}
 	s.describeRequest(h.request, client.Addr(), r)
 	return h
@@ -96,10 +111,7 @@ func linesSize(r *session.Request) int {
 
 // release frees h, whose backend has accepted it. h may be nil.
 func (h *handshake) release(w *session.Worker) {
-	if h == nil {
-		return
+	if h != nil {
+		freeHandshakes(w).Put(h, h.memory.mark)
 	}
-	buffers.Put(h.memory.requestLines)
-	buffers.Put(h.memory.sentLines)
-	freeHandshakes(w).Put(h, h.memory.mark)
 }
