@@ -31,9 +31,7 @@ func (c *Conn) resetOnceReceived(l *Loop) {
 	}
 	if c.isCarried() {
 		if by, ok := l.carriedOf(c).by.(ResettingCarrier); ok {
-			if c.flags&flagFinSent == 0 { // a reset must not overtake the FIN
-				by.CloseWithReset()
-			}
+			by.CloseWithReset()
 			c.release(nil)
 			return
 		}

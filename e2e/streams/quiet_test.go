@@ -18,7 +18,7 @@ import (
 var (
 	quietLogger     = program{name: "quiet-logger", play: playQuietLogger, isEndless: true}
 	quietSubscriber = program{name: "quiet-subscriber", play: playQuietSubscriber, isEndless: true}
-	quietFeed       = program{name: "quiet-feed", play: playQuietFeed, isEndless: true, diesAtReset: true}
+	quietFeed       = program{name: "quiet-feed", play: playQuietFeed, isEndless: true}
 	quietRedis      = program{name: "quiet-redis", play: playQuietRedis, isEndless: true}
 	quietMQTT       = program{name: "quiet-mqtt", play: playQuietMQTT, isEndless: true}
 )

@@ -28,8 +28,6 @@ type program struct {
 	isEndless bool
 	// failsProbes says that the server half-closes at once. An inner gateway takes it for down, and opens no tunnel to it.
 	failsProbes bool
-	// diesAtReset says that the server of a feed exits at a reset, which it gets when the inner gateway of a tunnel stops.
-	diesAtReset bool
 }
 
 type traffic string
@@ -115,9 +113,6 @@ func (s story) mustCompleteDirectly() bool {
 }
 
 func (s story) layouts() []layout {
-	if s.program.diesAtReset {
-		return []layout{oneProxy, pair, pairInner, tunnel}
-	}
 	if s.event.stopsProxy() {
 		return []layout{oneProxy, pair, pairInner, tunnel, tunnelInner}
 	}

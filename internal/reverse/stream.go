@@ -28,6 +28,7 @@ type stream struct {
 	blocked      bool // the stream is in link.blocked
 	hasTurn      bool // wakeBlocked is currently letting this stream write
 	peerClosed   bool // the peer has forgotten the stream, so nothing more is sent
+	peerReset    bool // the peer has closed the stream with a reset
 	owesReceipt  bool // the peer has offered a receipt, and has not sent it yet
 	wantsReceipt bool // the peer has requested a receipt
 }
@@ -92,8 +93,8 @@ func (s *stream) handleFrame(f frame) error {
 	case typeReceiptRequest:
 		s.wantsReceipt = true
 	case typeClose:
-		s.peerClosed = true
-		if len(f.payload) > 0 && f.payload[0] == closedByReset {
+		s.peerClosed, s.peerReset = true, len(f.payload) > 0 && f.payload[0] == closedByReset
+		if s.peerReset {
 			s.conn.ReceiveReset()
 		} else {
 			s.conn.ReceiveEnd()
@@ -224,6 +225,9 @@ func (s *stream) Confirm()          { s.send(typeReceipt, nil) }
 
 // IsPeerClosed implements [transport.Receipts].
 func (s *stream) IsPeerClosed() bool { return s.peerClosed }
+
+// HasPeerReset implements [transport.Receipts].
+func (s *stream) HasPeerReset() bool { return s.peerReset }
 
 // IsPending implements [transport.Receipts].
 func (s *stream) IsPending() bool {

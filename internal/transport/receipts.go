@@ -17,10 +17,9 @@ type Receipts interface {
 	IsPending() bool
 	// IsPeerClosed reports whether the other gateway has closed the stream in both directions.
 	IsPeerClosed() bool
+	// HasPeerReset reports whether it has done so with a reset. As in TCP, a read does not report one that follows a FIN.
+	HasPeerReset() bool
 }
-
-// IsTunnel reports whether t is a stream of a reverse tunnel.
-func IsTunnel(t Transport) bool { return t.Receipts() != noReceipts{} }
 
 type noReceipts struct{}
 
@@ -30,3 +29,4 @@ func (noReceipts) IsRequested() bool  { return false }
 func (noReceipts) Confirm()           {}
 func (noReceipts) IsPending() bool    { return false }
 func (noReceipts) IsPeerClosed() bool { return false }
+func (noReceipts) HasPeerReset() bool { return false }

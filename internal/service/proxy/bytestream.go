@@ -184,8 +184,6 @@ func (s *byteStream) endBoth(frame closeFrame) {
 			tcp.Cut(false)
 		case state == streamBusy, state == streamActive, tcp.HasEOF(), losesKickedClient:
 			tcp.Cut(true)
-		case state == streamIdle && sideOf(s, tcp).awaitsTunneledClient():
-			tcp.Cut(true)
 		case state == streamIdle && sideOf(s, tcp).maySendMore():
 			session.Dismiss(tcp)
 		default:

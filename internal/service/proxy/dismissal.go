@@ -4,7 +4,6 @@ import (
 	"time"
 
 	"github.com/kzfast/kzfast/internal/session"
-	"github.com/kzfast/kzfast/internal/transport"
 )
 
 // When a drain ends an idle stream, a side that may only have paused is dismissed: see [session.Dismiss]. This file
@@ -35,15 +34,6 @@ func (side streamSide) maySendMore() bool {
 	return !turn.fromClient && turn.isTransfer
 }
 
-// awaitsTunneledClient reports whether this side is a backend that has received nothing yet from a client behind a
-// tunnel. The outer gateway cannot dismiss a WebSocket client, so only a reset keeps the backend from taking an upload
-// that has yet to arrive for an empty one.
-func (side streamSide) awaitsTunneledClient() bool {
-	p := side.stream.p
-	client := streamOf(p.client)
-	return client != nil && side.conn != client && session.WasSentNothing(p.backend) && transport.IsTunnel(client.Connection())
-}
-
 // needsDismissal reports whether the stream is idle, and a FIN alone would let this side lose its next write.
 func (side streamSide) needsDismissal() bool {
 	s := side.stream
@@ -51,7 +41,7 @@ func (side streamSide) needsDismissal() bool {
 }
 
 // passDismissal is called for a FIN from the other side. It dismisses this side, and reports true, if the gateway at the
-// other end of a tunnel has ended an idle stream with that FIN. A tunnel carries no reset behind a FIN.
+// other end of a tunnel has ended an idle stream with that FIN.
 func (side streamSide) passDismissal(from *session.Stream) bool {
 	if !side.needsDismissal() || !from.Connection().Receipts().IsPeerClosed() {
 		return false

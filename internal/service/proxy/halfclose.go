@@ -107,6 +107,9 @@ func (t *teardown) closeForBackendFIN() bool {
 	p.countLoss(io.EOF, true)
 	p.lease.Idle()
 	t.down = direction{ending, p.s.endingFor(io.EOF, true, p.isKaazing)}
+	if p.backend.Connection().Receipts().HasPeerReset() { // The inner gateway has cut the stream, and forwards nothing more.
+		t.down.frame = closeFrame{code: wsproto.CodeGoingAway}
+	}
 	p.client.CloseWrite(t.down.frame.code, t.down.frame.reason)
 	return true
 }
