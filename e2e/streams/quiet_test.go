@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"strconv"
 	"strings"
 	"time"
 
@@ -19,6 +20,7 @@ var (
 	quietLogger     = program{name: "quiet-logger", play: playQuietLogger, isEndless: true}
 	quietSubscriber = program{name: "quiet-subscriber", play: playQuietSubscriber, isEndless: true}
 	quietFeed       = program{name: "quiet-feed", play: playQuietFeed, isEndless: true}
+	snapshotFeed    = program{name: "snapshot-feed", play: playSnapshotFeed, isEndless: true}
 	quietRedis      = program{name: "quiet-redis", play: playQuietRedis, isEndless: true}
 	quietMQTT       = program{name: "quiet-mqtt", play: playQuietMQTT, isEndless: true}
 )
@@ -59,15 +61,22 @@ func playQuietSubscriber(r *run) {
 // feedScript is a feed that takes its leave of each subscriber. It has no listener for errors, so it exits at a reset.
 const feedScript = `require('net').createServer(socket => {
   socket.on('end', () => socket.end('goodbye\n'));
-  setTimeout(() => socket.writable && socket.write('news\n'), 500);
+  setTimeout(() => socket.writable && socket.write('news\n'.repeat(process.argv[3])), 500);
 }).listen(process.argv[2], process.argv[1]);`
 
-// playQuietFeed has a backend that has to survive the end of its subscriber's stream.
-func playQuietFeed(r *run) {
+func playQuietFeed(r *run) { playFeed(r, 1, filterScript) }
+
+// playSnapshotFeed has a feed that looks like a paused download, so its subscriber is reset.
+func playSnapshotFeed(r *run) {
+	playFeed(r, 60000, filterScript+`socket.on('error', () => process.exit());`)
+}
+
+// playFeed has a backend that sends some lines, and has to survive the end of its subscriber's stream.
+func playFeed(r *run, lines int, subscriberScript string) {
 	host, port := r.serverHostPort()
-	server := r.startServer("node", "--eval", feedScript, host, port)
-	r.startClient("node", "--eval", filterScript, r.host, r.port)
-	_, err := bufio.NewReader(r.client.stdout).ReadString('\n')
+	server := r.startServer("node", "--eval", feedScript, host, port, strconv.Itoa(lines))
+	r.startClient("node", "--eval", subscriberScript, r.host, r.port)
+	_, err := io.CopyN(io.Discard, r.client.stdout, int64(lines*len("news\n")))
 	must(r.t, err)
 	r.causeEvent()
 	r.stopping().Exit(harness.Patience)

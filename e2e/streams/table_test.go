@@ -64,6 +64,7 @@ var stories = []story{
 	{program: quietLogger, traffic: idle, event: sigterm, mustComplete: true},
 	{program: quietSubscriber, traffic: idle, event: sigterm, mustComplete: true},
 	{program: quietFeed, traffic: idle, event: sigterm, mustComplete: true},
+	{program: snapshotFeed, traffic: idle, event: sigterm, mustComplete: true},
 	{program: quietRedis, traffic: idle, event: sigterm, mustComplete: true},
 	{program: quietMQTT, traffic: idle, event: sigterm, mustComplete: true},
 

@@ -184,7 +184,9 @@ func (s *byteStream) endBoth(frame closeFrame) {
 			tcp.Cut(false)
 		case state == streamBusy, state == streamActive, tcp.HasEOF(), losesKickedClient:
 			tcp.Cut(true)
-		case state == streamIdle && sideOf(s, tcp).maySendMore():
+		case state == streamSilentDownload && side == client:
+			tcp.Cut(true)
+		case state == streamSilentDownload, state == streamIdle && sideOf(s, tcp).maySendMore():
 			session.Dismiss(tcp)
 		default:
 			tcp.Cut(false)

@@ -11,6 +11,9 @@ const (
 	streamBusy streamState = iota
 	// An active stream is reset, because its reader might take a FIN for the end of the data.
 	streamActive
+	// A silent download has only ever carried the backend's bytes, among them a transfer. Its client is reset, because
+	// the file may be incomplete. Its backend is dismissed, because it may be a feed that began with a snapshot.
+	streamSilentDownload
 	// An idle stream gets a FIN. An end that may only have paused is dismissed; see [streamSide.maySendMore].
 	streamIdle
 	// A stream at rest gets a FIN, because its protocol shows a cut by itself, or because one direction has ended.
@@ -44,6 +47,8 @@ func (s *byteStream) idleState() streamState {
 		return streamAtRest
 	case flowedUp && flowedDown, !flowedUp && !s.traffic.hadTransfer():
 		return streamIdle
+	case !flowedUp:
+		return streamSilentDownload
 	}
 	return streamActive
 }
