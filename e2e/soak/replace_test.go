@@ -6,6 +6,7 @@ import (
 	"flag"
 	"fmt"
 	"regexp"
+	"runtime"
 	"slices"
 	"strings"
 	"sync"
@@ -151,6 +152,7 @@ func worstFigures(all []availability.Figure) (worst []availability.Figure) {
 func TestReplace(t *testing.T) {
 	availability.Prioritize(t)
 	var running sync.WaitGroup
+	slots := make(chan struct{}, runtime.NumCPU()) // a cell takes a third of a slow core, at a priority that starves other tests
 	for _, cell := range []availability.Cell{
 		{Event: availability.Rollout, Shape: availability.Chart, Front: availability.HAProxy},
 		{Event: availability.Mixed, Shape: availability.Run, Front: availability.DNS},
@@ -160,7 +162,9 @@ func TestReplace(t *testing.T) {
 		{Event: availability.EdgesKilled, Shape: availability.TwoTiers, Front: availability.DNS},
 	} {
 		cell.Clients, cell.Rollouts, cell.Slack = smallCell, 1, 2*time.Second
+		slots <- struct{}{}
 		running.Go(func() {
+			defer func() { <-slots }()
 			t.Run(cell.String(), func(t *testing.T) {
 				failOnMiss(t, slices.DeleteFunc(cell.Run(t), func(f availability.Figure) bool { return f.IsTime }))
 			})
