@@ -20,7 +20,7 @@ func installPage(t *testing.T, test string) (list []block) {
 	version := strings.TrimSuffix(strings.TrimPrefix(filepath.Base(artefact(t, "kzfast-*.cdx.json")), "kzfast-"), ".cdx.json")
 	for _, m := range regexp.MustCompile("(?s)<!-- test: (\\w+) -->\n+```(\\w+)\n(.*?)```").FindAllStringSubmatch(string(page), -1) {
 		if m[1] == test {
-			list = append(list, block{m[1], m[2], strings.NewReplacer("1.9.0", version, "amd64", here.processor).Replace(m[3])})
+			list = append(list, block{m[1], m[2], strings.NewReplacer("1.10.0", version, "amd64", here.processor).Replace(m[3])})
 		}
 	}
 	return list

@@ -18,7 +18,7 @@ import (
 // release is that of this source, and of every program, package, image and chart that is made of it.
 // docs/dev/recipes.md says how to raise it. It is a variable for tests, which have the linker set another:
 // -X github.com/kzfast/kzfast/internal/util/build.release=1.9.0.
-var release = "1.9.0"
+var release = "1.10.0"
 
 // The linker may set these: -X github.com/kzfast/kzfast/internal/util/build.commit=0123456789ab.
 var commit, date string
