@@ -215,6 +215,9 @@ func (p *pair) restoreBackend(k *PairSnapshot, pass session.Passage) bool {
 	}
 	p.lease.RestoreRoute(k.BackEnd, p.backend.RemoteAddr(), k.RelayedTo)
 	p.backend.SetHighWater(p.s.o.MaxPending)
+	if p.backendPaused { // Its socket is still paused, but a close has to know that there is a backlog to wait for.
+		p.backend.Pause()
+	}
 	return true
 }
 

@@ -18,6 +18,9 @@ func TestRareScenarios(t *testing.T) {
 	for name, text := range map[string]string{
 		"a shutdown does not wait for a vanished emulated client that was sent nothing": "sessions 163986527 client=emulated path=handover " +
 			"option=gradual event=stop up=many replies=on client-pace=crawls closer=backend other=fails failure=vanishes attempt=retry",
+		"a close after an upgrade waits for the backlog of a paused backend": "sessions 12467088 backend=tcp tls=on option=small-buffers " +
+			"event=upgrade up=many down=large replies=on client-pace=pauses backend-pace=crawls other=mute frames=slow-fragments " +
+			"compression=gateway payload=random heartbeats=on",
 		"a kick behind a tunnel confirms nothing after the backend's FIN": "sessions 283242283 backend=tcp path=tunnel option=two-loops event=kick " +
 			"target=back up=large down=many replies=on other=fails failure=half-closes attempt=retry",
 		"a kick at a relay resets a TCP backend that has half-closed": "sessions 137951828 backend=tcp path=relay event=kick up=ticker down=many " +
