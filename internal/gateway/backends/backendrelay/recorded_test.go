@@ -27,6 +27,7 @@ func TestRecordedOffer(t *testing.T) {
 		backendAt := func(addrs ...netip.AddrPort) *upstream.Backend {
 			return &upstream.Backend{Addrs: func() []netip.AddrPort { return addrs }}
 		}
+		s.Config.Connects = append(s.Config.Connects, s.Config.Connects[0])
 		s.keys, s.Pool = []key{plain, secure}, upstream.New([]*upstream.Backend{
 			backendAt(netip.MustParseAddrPort("192.0.2.1:80"), netip.MustParseAddrPort("192.0.2.2:80")),
 			backendAt(netip.MustParseAddrPort("[2001:db8::1]:443")),
