@@ -342,6 +342,12 @@ func (g *generator) pair(scheme string, far any) *proxy.PairSnapshot {
 
 func (g *generator) fitPair(k *proxy.PairSnapshot, scheme string, far any) {
 	k.Far, k.BackEnd, k.Dialing, k.Closing = far, g.backEndAt(scheme), true, false
+	switch far := far.(type) { // a backend is paused by its pair
+	case *websocket.WebSocketSnapshot:
+		far.Paused = k.FarHeld
+	case *wseclient.EmulatedSnapshot:
+		far.Paused = k.FarHeld
+	}
 	if scheme == "tcp" { // the pair of a TCP client always has one
 		k.Stream = random[proxy.StreamSnapshot](g.sample)
 	}
