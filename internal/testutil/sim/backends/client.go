@@ -95,7 +95,8 @@ func (r *trial) runClient(c *client) {
 		}
 		r.results[c.id].wait = time.Since(arrived)
 		mayBeAtDrained := r.Is("event", "drain") && !r.results[c.id].isAtOther
-		mayBeKept := r.Is("cookie", "kept-by-drains") && r.backends[0].isDraining // until the deadline, however late it has come
+		// A pinned client goes to its draining backend until the deadline, however late it has come.
+		mayBeKept := r.Is("cookie", "kept-by-drains") && r.backends[0].isDraining && r.backends[0].isHomeOf(conn.marker)
 		r.results[c.id].mayBeCutByDrain = mayBeAtDrained && (mayBeKept || r.backends[0].isDrainedAfter(r.results[c.id].attemptAt))
 		if r.isAllDrained() && !r.results[c.id].hasTimedOut() {
 			r.results[c.id].wasDrainedOut = true
