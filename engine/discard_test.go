@@ -7,6 +7,7 @@ import (
 	"net"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/kzfast/kzfast/internal/testutil/testkit"
 )
@@ -99,4 +100,16 @@ func TestDiscardingIsPacedInATunnel(t *testing.T) {
 		}
 	})
 	until(t, l, "the rest is discarded", func() bool { return k.delivered == size && k.released == "closed" })
+}
+
+// The reset waits for the linger time, and its conn is paused meanwhile for having used its quota.
+func TestLoopGoesOnWhileAFloodWaitsForItsReset(t *testing.T) {
+	e, conns := start(t, Options{Loops: 1}), make(chan *Conn, 1)
+	ln := listen(t, e, func(c *Conn) Handler { return lingerer{closeAtOnce(conns).on(c), 10 * time.Second} })
+	keepSending(t, dial(t, ln.Addr()))
+	c, l := receive(t, "conn", conns), e.Loop(0)
+	for range 3 {
+		until(t, l, "the conn is paused", func() bool { return l.resetting[c] && c.flags&flagPaused != 0 })
+		turn(t, l, c.touch)
+	}
 }

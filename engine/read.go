@@ -74,7 +74,7 @@ func (l *Loop) readDeferred(c *Conn) {
 func (l *Loop) readOnce(c *Conn) int { return l.readUpTo(c, len(l.buf)) }
 
 func (l *Loop) readUpTo(c *Conn, size int) int {
-	if c.flags&flagNoRead == flagPaused {
+	if c.isPausedWithoutInput() { // Only once: settling can read, and would never end if each attempt touched c again.
 		c.flags |= flagReread
 		c.touch()
 	}

@@ -21,6 +21,8 @@ func TestRareScenarios(t *testing.T) {
 		"a close after an upgrade waits for the backlog of a paused backend": "sessions 12467088 backend=tcp tls=on option=small-buffers " +
 			"event=upgrade up=many down=large replies=on client-pace=pauses backend-pace=crawls other=mute frames=slow-fragments " +
 			"compression=gateway payload=random heartbeats=on",
+		"a loop goes on while a flood waits for its reset": "sessions 310338494 client=tcp backend=tcp tls=on path=tiers option=two-loops " +
+			"event=drain up=many down=steady replies=on client-pace=slow backend-pace=pauses attempt=retry begins=at-once",
 		"a kick behind a tunnel confirms nothing after the backend's FIN": "sessions 283242283 backend=tcp path=tunnel option=two-loops event=kick " +
 			"target=back up=large down=many replies=on other=fails failure=half-closes attempt=retry",
 		"a kick at a relay resets a TCP backend that has half-closed": "sessions 137951828 backend=tcp path=relay event=kick up=ticker down=many " +
