@@ -90,8 +90,8 @@ func (f *fleet) deserves(a api.Alarm) bool {
 	case "member_failing":
 		// The retries of one rejected client can make a streak, and only a success ends one early.
 		return f.Is("visits", "rejected") || slices.ContainsFunc(f.members, f.awaitsSuccess)
-	case "back_end_faulty":
-		return !f.Is("incident", "none") // it outlasts the errors
+	case "back_end_faulty", "back_end_unsteady":
+		return !f.Is("incident", "none") // they outlast the errors
 	}
 	return false
 }

@@ -71,6 +71,8 @@ func (e *end) isOvertaken() bool {
 		return isOvertakenAt(at, !e.flowsFreely())
 	case e.wasDrained() && (e.isClient() || e.isStreamAtTarget()):
 		return isOvertakenAt(at, e.toldAt > (at+e.deadline())/2)
+	case e.wasDrained() && e.other.carrier == "resumable": // A Write that waits for the window fails with the session's end.
+		return e.other.verdict != untold && e.handled >= e.other.written()
 	}
 	return false
 }
