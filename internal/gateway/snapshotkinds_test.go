@@ -192,11 +192,12 @@ func (g *generator) byteStream(port netip.AddrPort, receiver any) *session.Strea
 func (g *generator) udp() {
 	near, far := &session.StreamSnapshot{Datagrams: true}, &session.StreamSnapshot{Datagrams: true}
 	far.In, far.Done = *random[session.Volume](g.sample), partlyRead(&far.Out)
-	near.Receiver = g.pair("udp", far)
+	pair := g.pair("udp", far)
+	near.Receiver = pair
 	client := random[datagrams.KeptClient](g.sample)
 	client.Accept = g.datagrams
 	g.add(&near.Transport, &accept.KeptStream{Conn: engine.Kept{FD: -1}, UDP: client})
-	g.add(&far.Transport, &accept.KeptStream{Conn: engine.Kept{FD: g.socket("udp")}, BackEnd: g.backEnd, Paused: g.coin()})
+	g.add(&far.Transport, &accept.KeptStream{Conn: engine.Kept{FD: g.socket("udp")}, BackEnd: g.backEnd, Paused: pair.FarHeld})
 	g.conversation("udp", session.Datagrams, near)
 }
 
@@ -384,7 +385,8 @@ func (g *generator) closingPair() *proxy.PairSnapshot {
 
 // travellingPair is between two backends, and dials the next one.
 func (g *generator) travellingPair() *proxy.PairSnapshot {
-	k := g.pair("ws", &websocket.WebSocketSnapshot{Transport: -1})
+	k := g.pair("ws", nil)
+	k.Far = &websocket.WebSocketSnapshot{Transport: -1}
 	k.Trip, k.BackEnd, k.RelayedTo = random[proxy.HandoverSnapshot](g.sample), "", netip.AddrPort{}
 	k.Trip.Travels, k.Trip.Moved, k.Trip.NoToken = true, true, false
 	k.Trip.QueuedAt = g.began.Add(-k.Trip.Since)
