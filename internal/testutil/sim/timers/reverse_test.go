@@ -4,12 +4,16 @@ package timers
 
 import (
 	"encoding/base64"
+	"errors"
 	"io"
 	"net/http"
 	"slices"
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/gobwas/ws"
+	"github.com/gobwas/ws/wsutil"
 
 	"github.com/kzfast/kzfast/internal/admin/api"
 )
@@ -216,4 +220,34 @@ func requestImpatiently(members []*member) (stop func()) {
 		stopped = true
 		time.Sleep(time.Second) // outlasts the last request
 	}
+}
+
+// The backend closes in order, so the client is the only one that can be told that the feed is incomplete.
+func TestStopOfTheInnerGatewayTellsTheClientOfAQuietFeed(t *testing.T) {
+	simulate(t, func(r *rig) {
+		l := r.listenAsBackend()
+		defer l.Close()
+		go func() {
+			for c, err := l.Accept(); err == nil; c, err = l.Accept() {
+				_, _ = io.WriteString(c, "quote")
+				_, _ = io.Copy(io.Discard, c)
+				c.Close()
+			}
+		}()
+		outer := r.start("outer", byReverse("{ip}").outward("ws://outer.test:90/", officeLedger, "properties", elements("kz:outage", "never")))
+		inner := r.start("inner", byReverse(outer.ip).inward(officeLedger, streamBackend))
+		time.Sleep(time.Second)
+		client, err := dial("", "ws://outer.test:90/", nil)
+		r.must(err)
+		defer client.Close()
+		_, err = wsutil.ReadServerBinary(client)
+		r.must(err)
+		time.Sleep(10 * time.Second)
+
+		inner.Terminate()
+		_, err = wsutil.ReadServerBinary(client)
+		if closed, _ := errors.AsType[wsutil.ClosedError](err); closed.Code != ws.StatusGoingAway {
+			r.errorf("the client gets %v, want 1001", err)
+		}
+	})
 }
