@@ -84,23 +84,32 @@ func drillReplace(t *testing.T, r *report) {
 
 // playCells returns the figures of each cell, or none for a cell that has not come to its end.
 func (r *report) playCells(t *testing.T, cells []availability.Cell, jobs int) [][]availability.Figure {
+	figures := make([][]availability.Figure, len(cells))
+	stagger(len(cells), jobs, time.Second, func(i int) {
+		cell, began := cells[i], time.Now()
+		passed := t.Run(cell.String(), func(t *testing.T) {
+			figures[i] = cell.Run(t)
+			failOnMiss(t, figures[i])
+		})
+		r.say("%v: %s after %.0f s", cell, map[bool]string{true: "passed", false: "FAILED"}[passed && figures[i] != nil], time.Since(began).Seconds())
+	})
+	return figures
+}
+
+// stagger plays n cells, at most jobs at a time, and waits for them. They start a gap apart, because a start costs the most
+// CPU time.
+func stagger(n, jobs int, gap time.Duration, play func(i int)) {
 	var running sync.WaitGroup
-	figures, slots := make([][]availability.Figure, len(cells)), make(chan struct{}, max(jobs, 1))
-	for i, cell := range cells {
+	slots := make(chan struct{}, max(jobs, 1))
+	for i := range n {
 		slots <- struct{}{}
 		running.Go(func() {
 			defer func() { <-slots }()
-			began := time.Now()
-			passed := t.Run(cell.String(), func(t *testing.T) {
-				figures[i] = cell.Run(t)
-				failOnMiss(t, figures[i])
-			})
-			r.say("%v: %s after %.0f s", cell, map[bool]string{true: "passed", false: "FAILED"}[passed && figures[i] != nil], time.Since(began).Seconds())
+			play(i)
 		})
-		time.Sleep(time.Second) // a start costs the most CPU time
+		time.Sleep(gap)
 	}
 	running.Wait()
-	return figures
 }
 
 func failOnMiss(t *testing.T, figures []availability.Figure) {
@@ -151,25 +160,20 @@ func worstFigures(all []availability.Figure) (worst []availability.Figure) {
 //ci:must-run // clients outlast the replacement of members, in every shape of cluster
 func TestReplace(t *testing.T) {
 	availability.Prioritize(t)
-	var running sync.WaitGroup
-	slots := make(chan struct{}, runtime.NumCPU()) // a cell takes a third of a slow core, at a priority that starves other tests
-	for _, cell := range []availability.Cell{
+	cells := []availability.Cell{
 		{Event: availability.Rollout, Shape: availability.Chart, Front: availability.HAProxy},
 		{Event: availability.Mixed, Shape: availability.Run, Front: availability.DNS},
 		{Event: availability.Rollout, Shape: availability.Run, Grace: true, Front: availability.DNS},
 		{Event: availability.Rollout, Shape: availability.Balancer, Front: availability.DNS},
 		{Event: availability.Dropped, Shape: availability.Run, Front: availability.HAProxy},
 		{Event: availability.EdgesKilled, Shape: availability.TwoTiers, Front: availability.DNS},
-	} {
-		cell.Clients, cell.Rollouts, cell.Slack = smallCell, 1, 2*time.Second
-		slots <- struct{}{}
-		running.Go(func() {
-			defer func() { <-slots }()
-			t.Run(cell.String(), func(t *testing.T) {
-				failOnMiss(t, slices.DeleteFunc(cell.Run(t), func(f availability.Figure) bool { return f.IsTime }))
-			})
-		})
-		time.Sleep(3 * time.Second)
 	}
-	running.Wait()
+	// A cell takes a third of a slow core, at a priority that starves other tests.
+	stagger(len(cells), runtime.NumCPU(), 3*time.Second, func(i int) {
+		cell := cells[i]
+		cell.Clients, cell.Rollouts, cell.Slack = smallCell, 1, 2*time.Second
+		t.Run(cell.String(), func(t *testing.T) {
+			failOnMiss(t, slices.DeleteFunc(cell.Run(t), func(f availability.Figure) bool { return f.IsTime }))
+		})
+	})
 }
