@@ -137,6 +137,9 @@ func (e *end) checkFailure() string {
 	if e.other.carrier == "tcp" && e.other.script.manner == "half-closes" { // which is how that carrier closes
 		return ""
 	}
+	if e.other.carrier == "events" && e.wasRefused { // its backend gets a FIN and then a reset, which only a write reports
+		return ""
+	}
 	hasEvent := e.sent() > 0 && (e.script.dialect.stallsAt == 0 || e.other.faultAt >= e.sends[0].at+stallTime)
 	if e.other.carrier == "events" && !hasEvent { // that carrier has no close, so only lost events make its end a failure
 		return ""
