@@ -51,9 +51,15 @@ func (rs results) needControl() bool {
 	})
 }
 
-// playInto plays a plan, and adds its timeline and findings to o.
+// playInto plays a plan, and adds its timeline and findings to o. The symptoms of a control get a prefix, so that a known
+// fault of the control hides no fault of the defaults.
 func playInto(o *scenario.Outcome, p *plan, m mode) results {
 	rs, outcome := play(p, m)
+	if m == passive {
+		for i, f := range outcome.Findings {
+			outcome.Findings[i].Symptom = "control-" + f.Symptom
+		}
+	}
 	o.Add(fmt.Sprintf("seed %d, %s", p.Seed, m), outcome)
 	return rs
 }

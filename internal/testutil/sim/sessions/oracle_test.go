@@ -74,6 +74,9 @@ func TestSilentLossHasTwoExcuses(t *testing.T) {
 	losesAfter := func(closedAt, toldAt time.Duration) func(s, _ *record) {
 		return func(s, _ *record) { s.client.handled, s.client.closedAt, s.client.toldAt = 100, closedAt, toldAt }
 	}
+	losesAfterPause := func(handled int, toldAt time.Duration) func(s, _ *record) {
+		return func(s, _ *record) { s.client.handled, s.client.toldAt, s.backend.sends[1].at = handled, toldAt, toldAt }
+	}
 	checkPlanted(t, map[string]planted{
 		"nothing is lost":      {"", func(_, _ *record) {}, ""},
 		"a download is cut":    {"", loses, found},
@@ -85,6 +88,10 @@ func TestSilentLossHasTwoExcuses(t *testing.T) {
 		"the sender is told":   {"", func(s, _ *record) { s.client.handled, s.backend.verdict = 100, goingAway }, ""},
 		"a write is under way": {"", func(s, _ *record) { s.client.handled, s.backend.blockedUntil = 100, horizon }, ""},
 		"a write is refused":   {"backend=tcp", func(s, _ *record) { s.client.handled, s.backend.wasRefused = 100, true }, ""},
+
+		"after a drain's FIN on an idle stream": {"client=tcp backend=tcp event=drain", losesAfterPause(100, 8*time.Second), "idle-loss-client"},
+		"after a shorter pause":                 {"client=tcp backend=tcp event=drain", losesAfterPause(100, 4*time.Second), found},
+		"before the pause":                      {"client=tcp backend=tcp event=drain", losesAfterPause(50, 8*time.Second), found},
 
 		"the control loses as much": {"", func(s, c *record) { s.client.handled, c.client.handled = 100, 100 }, ""},
 		"the control loses less":    {"", func(s, c *record) { s.client.handled, c.client.handled = 100, 101 }, found},

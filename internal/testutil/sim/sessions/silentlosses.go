@@ -13,9 +13,21 @@ func (e *end) checkSilentLoss(o *scenario.Outcome) {
 	case e.hadClosedForGood():
 		o.Count("bytes lost with a success at both ends, by a receiver that had closed for good")
 	default:
-		o.Failf("silent-loss-"+e.script.name, "the %s lacks %d bytes, and neither end got an error; it %v; the other end %v",
+		symptom := "silent-loss-"
+		if e.wasEndedWhileIdle() {
+			symptom = "idle-loss-"
+		}
+		o.Failf(symptom+e.script.name, "the %s lacks %d bytes, and neither end got an error; it %v; the other end %v",
 			e.script.name, e.missing(), e.account, e.other.account)
 	}
+}
+
+// wasEndedWhileIdle reports whether an operator's action has ended an idle TCP stream, and e lacks only what was sent
+// afterwards. Such a loss has a symptom of its own, so that known.txt can list it without hiding others.
+func (e *end) wasEndedWhileIdle() bool {
+	idleAt, wasIdle := e.idleAt()
+	isStream := e.carrier == "tcp" && e.other.carrier == "tcp"
+	return isStream && e.wasInterrupted() && wasIdle && e.handled >= e.other.sentBefore(idleAt-transitTime)
 }
 
 func (e *end) hasSeenSuccess() bool { return e.verdict != untold && !e.hasSeenFailure() }

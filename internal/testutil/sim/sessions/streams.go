@@ -39,17 +39,23 @@ func (e *end) takesCutForEnd() bool {
 	return e.carrier == "tcp" && e.verdict == orderly && !hasEnded && !e.mayHaveBeenIdle()
 }
 
-// mayHaveBeenIdle reports whether the stream was idle at some time between the event and e's verdict. The verdict of
-// the other end counts if e has none.
-func (e *end) mayHaveBeenIdle() bool {
+// idleAt returns the first time between the event and e's verdict at which the stream was idle. The verdict of the
+// other end counts if e has none.
+func (e *end) idleAt() (t time.Duration, ok bool) {
 	total := func(t time.Duration) int { return e.sentBefore(t) + e.other.sentBefore(t) }
 	for t := e.subject.eventAt; t <= cmp.Or(e.toldAt, e.other.toldAt); t += transitTime {
 		if total(t-transitTime) == total(t-idleTime+clockError) {
-			return true
+			return t, true
 		}
 	}
+	return 0, false
+}
+
+// mayHaveBeenIdle reports whether the stream could look idle to the gateway between the event and e's verdict.
+func (e *end) mayHaveBeenIdle() bool {
+	_, wasIdle := e.idleAt()
 	isStalled := e.other.carrier == "websocket" && e.other.script.dialect.stallsAt > 0 && e.subject.eventAt < stallTime
-	return isStalled && e.handled == 0 // the gateway has only a part of a message
+	return wasIdle || isStalled && e.handled == 0 // the gateway has only a part of a message
 }
 
 // hasLostTransfer reports whether a drain has cut a steady sender before its deadline.
