@@ -37,7 +37,7 @@ func operations() []operation {
 		{"calm-tls", oneLoop, calm(proxiedWSS), 200, 2200},
 		{"busy", oneLoop, like("busy", 50), 1000, 16000},
 		{"busy-tls", oneLoop, like("busy-tls", 50), 1000, 16000},
-		{"broadcast", broadcasting, like("broadcast", 500), 2000, 52000},
+		{"broadcast", broadcasting, like("broadcast", 500), 2000, 502000},
 		{"page", site, like("browser-page", 32), 320, 1600},
 		{"post", site, like("browser-post", 32), 320, 1600},
 	}
