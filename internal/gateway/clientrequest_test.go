@@ -44,7 +44,7 @@ func (j *judge) count() int {
 func (j *judge) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	status, body := http.StatusSwitchingProtocols, ""
 	j.mu.Lock()
-	if isProbe := r.UserAgent() == "kzfast" && r.Header.Get("Upgrade") == ""; !isProbe { // a probe may follow any close
+	if !isProbe(r) { // a probe may follow any close
 		j.seen = append(j.seen, r.Clone(r.Context()))
 	}
 	answer := j.answer

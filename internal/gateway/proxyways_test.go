@@ -95,7 +95,7 @@ func (w proxyWay) start(t *testing.T, properties string) *proxyRig {
 func (r *proxyRig) serveBackend(i int) string {
 	at := localAddr(r.t)
 	serve(r.t, at, &judge{answer: func(q *http.Request, h http.Header) (int, string) {
-		if q.UserAgent() == http1.Agent && q.Header.Get("Upgrade") == "" { // the health check of an inner gateway
+		if isProbe(q) { // the health check of an inner gateway
 			return http.StatusOK, ""
 		}
 		r.arrivals <- arrival{i, q.Clone(q.Context())}
@@ -193,4 +193,9 @@ func TestRoomsKeepTheirBackendForEveryKindOfClient(t *testing.T) { // not parall
 			})
 		}
 	}
+}
+
+// isProbe reports whether r is a gateway's health probe, and not the request of a client.
+func isProbe(r *http.Request) bool {
+	return r.UserAgent() == http1.Agent && r.Header.Get("Upgrade") == ""
 }
