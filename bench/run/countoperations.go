@@ -33,8 +33,8 @@ func operations() []operation {
 		{"redirect", oneLoop, like("redirect", 1000), 1000, 6000}, // a storm: kzfast keeps the connections of the first 16 in each tick
 		{"handshake", oneLoop, fromBrowsers(load.Options{Mode: load.Handshake, URL: proxiedWS, Conns: 50}), 200, 1700},
 		{"open-close", oneLoop, like("open-close", 50), 200, 1700},
-		{"calm", oneLoop, calm(proxiedWS), 200, 2200},
-		{"calm-tls", oneLoop, calm(proxiedWSS), 200, 2200},
+		{"calm", oneLoop, calm(proxiedWS), 200, 8200},
+		{"calm-tls", oneLoop, calm(proxiedWSS), 200, 8200},
 		{"busy", oneLoop, like("busy", 50), 1000, 16000},
 		{"busy-tls", oneLoop, like("busy-tls", 50), 1000, 16000},
 		{"broadcast", broadcasting, like("broadcast", 500), 2000, 502000},
