@@ -23,7 +23,7 @@ concurrency:
 jobs:
   ci:
     runs-on: ubuntu-24.04
-    timeout-minutes: 120 # the full run, with empty caches
+    timeout-minutes: 180 # the full run, with empty caches
     # .ci/install uses Debian's packages. The tests need root for network namespaces, control groups and containers.
     container:
       image: golang:1.27-bookworm
