@@ -174,13 +174,16 @@ func (c *Cluster) updateMeta() {
 	}
 }
 
-// ask requests records that gossip says exist: from their owner first, then
-// from anybody.
+// ask requests records that gossip says exist: twice from their owner, then
+// alternately from a random third member and the owner.
 func (c *Cluster) ask(ws []want) {
 	for _, w := range ws {
 		to := w.name
-		if ms := c.Members(); w.times >= 2 && w.times%2 == 0 {
-			to = nameOf(ms[rand.IntN(len(ms))].Addr)
+		if w.times >= 2 && w.times%2 == 0 {
+			third := slices.DeleteFunc(slices.Clone(c.Members()), func(m Member) bool { return m.Self || nameOf(m.Addr) == w.name })
+			if len(third) > 0 {
+				to = nameOf(third[rand.IntN(len(third))].Addr)
+			}
 		}
 		if c.isOnline(to) {
 			msg := appendWant(nil, c.name, w.name, w.have)

@@ -346,7 +346,7 @@ func TestLargeAdvertsRepaired(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		took := s.within(20*time.Second, "record of a member one cannot reach, through others", func() bool {
+		took := s.within(4*time.Second, "record of a member one cannot reach, through others", func() bool {
 			na, nb := s.nodes[a], s.nodes[b]
 			na.mu.Lock()
 			defer na.mu.Unlock()
